@@ -1,14 +1,14 @@
 // Tests that the commands and the UIs read Kubernetes objects in compression frames, and that the
 // stored bytes stay as they are.
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { createValueDecoder } from '../../src/cli/output/text/decode.js'
 import { previewValue } from '../../src/cli/ui/model/keys/preview.js'
 import { diffValues } from '../../src/cli/ui/model/keys/value.js'
 import { deflatedFrame, frame, withFlippedBit } from '../data/kubernetes/compressed.js'
-import { type RunOptions, run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { withContexts } from '../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { encodeDataObject, jsonObject } from '../support/values/kubernetes-objects.js'
 
 const configMap = (name: string, color = 'green'): Buffer =>
@@ -24,16 +24,13 @@ const values = {
   '/registry/configmaps/other/newer': frame(7, configMap('newer')),
 }
 
-let server: EmbeddedServer
-const tsctl = (line: string, options?: RunOptions) =>
-  run(['--endpoints', server.endpoint, ...line.split(' ')], { connection: 'real', ...options })
+const server = suiteServer()
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   await tsctl(`put ${folder}/deflated`, { stdin: deflatedFrame(configMap('deflated', 'red')) })
   for (const [key, stdin] of Object.entries(values)) await tsctl(`put ${key}`, { stdin })
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 test.each([
   [`get ${folder}/ --prefix --decode`, /name: deflated.*name: verbatim/s],
@@ -54,7 +51,7 @@ test.each([
 
 test('doctor advises deleting a damaged object, but not one of a newer Kubernetes', async () => {
   const { stdout } = await tsctl(`doctor --from ${server.endpoint} -w jsonl`)
-  const rows = `${stdout}`.trim().split('\n')
+  const rows = stdout.trim().split('\n')
   expect(rows.map((row) => JSON.parse(row))).toMatchObject([
     { problem: 'malformedObject', seen: expect.stringMatching(/: \S+\/damaged \(.*checksum.*\)$/) },
     { result: 'ok', seen: expect.stringMatching(/compression algorithm .*\/newer$/) },
@@ -69,7 +66,9 @@ test('raw output and an export keep the stored bytes', async () => {
   await tsctl(`import ${file} --to-prefix /copy`)
   for (const [key, value] of Object.entries(values)) {
     for (const name of [key, key.replace('/registry', '/copy')])
-      expect((await tsctl(`get ${name} --print-value-only`)).stdout.subarray(0, -1)).toEqual(value)
+      expect((await tsctl(`get ${name} --print-value-only`)).stdoutBytes.subarray(0, -1)).toEqual(
+        value,
+      )
   }
 })
 

@@ -1,8 +1,9 @@
 // Runs every command that etcdctl lacks once against the bundled server, and once against the
 // installed etcd, which may have fewer RPCs.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { liveRun } from '../support/cli/live-run.js'
 import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import {
   commandsWithoutCluster,
@@ -10,6 +11,7 @@ import {
   listOwnCommandNames,
 } from '../support/command-names.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { startWebUiServer } from '../support/servers/web-ui-server.js'
@@ -72,23 +74,20 @@ describe('on the bundled server', () => defineTests(() => startEmbedded({ storag
 describeWithEtcd('on etcd', () => defineTests(startRealEtcd))
 
 function defineTests(startServer: () => Promise<Server>) {
-  let server: Server
+  const server = suiteResource(() => startServer())
   const folder = suiteDir()
   const env = () => ({
     ETCDCTL_ENDPOINTS: server.endpoint,
     EDITOR: 'echo two >',
     PATH: process.env.PATH ?? '',
   })
-  const tsctl = (line: string, stdin = '{"a":"1"}') =>
-    run(
-      line
-        .split(' ')
-        .map((arg) => arg.replace('FOLDER', folder).replace(/^URL$/, `http://${server.endpoint}`)),
-      { connection: 'real', env: env(), stdin },
-    )
+  const tsctl = createTsctl(() => ({
+    env: env(),
+    placeholders: { FOLDER: folder, URL: `http://${server.endpoint}` },
+    stdin: '{"a":"1"}',
+  }))
 
   beforeAll(async () => {
-    server = await startServer()
     await tsctl('put app/a one')
     await tsctl('role add reader')
     await tsctl('role grant-permission reader read app/ --prefix')
@@ -104,7 +103,6 @@ function defineTests(startServer: () => Promise<Server>) {
     mirror.interrupt()
     expect(await mirror.code, mirror.stderr()).toBe(0)
   })
-  afterAll(() => server[Symbol.asyncDispose]())
 
   test('ui', async () => {
     await using ui = await startWebUiServer(['ui', '--endpoints', server.endpoint])
@@ -120,9 +118,10 @@ function defineTests(startServer: () => Promise<Server>) {
   })
 
   test('auth import', async () => {
-    const { code, stderr } = await tsctl('auth import - --yes', 'roles: { writer: [write: log/] }')
-    expect(code, stderr).toBe(0)
-    expect(`${(await tsctl('role get writer')).stdout}`).toMatch(/KV Write:\n\t\[log\//)
+    await tsctl.ok('auth import - --yes', {
+      stdin: 'roles: { writer: [write: log/] }',
+    })
+    expect((await tsctl('role get writer')).stdout).toMatch(/KV Write:\n\t\[log\//)
   })
 
   test('auth token', async () => {
@@ -146,6 +145,6 @@ function defineTests(startServer: () => Promise<Server>) {
 
   test.each(commands)('%s', async (line, output) => {
     const { code, stdout, stderr } = await tsctl(line)
-    expect([code, stdout.toString()], stderr).toEqual([0, expect.stringContaining(output)])
+    expect([code, stdout], stderr).toEqual([0, expect.stringContaining(output)])
   })
 }

@@ -2,25 +2,22 @@
 // forbidden request, and reads must still work.
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { Connection } from '../../src/connection/connect.js'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { prefixRange, rangesOverlap } from '../../src/protocol/etcd/key-range.js'
 import { type Run, run } from '../support/cli/run.js'
 import { connected } from '../support/clients/connecting.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let other: EmbeddedServer
-let connection: Connection
+const server = suiteServer()
+const connection = suiteResource(() => connected(server.endpoint))
+const other = suiteServer()
 const folder = suiteDir()
 const runUnguarded = async (...args: string[]): Promise<Run> =>
   run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  connection = await connected(server.endpoint)
-  other = await startEmbedded({ storage: 'memory' })
   await writeFile(path.join(folder, 'new.env'), 'NEW=1\n')
   const text = `contexts:
   ro: { endpoints: ["${server.endpoint}"], readOnly: true }
@@ -29,11 +26,6 @@ beforeAll(async () => {
 `
   await mkdir(path.join(folder, 'tsctl'))
   await writeFile(path.join(folder, 'tsctl', 'config.yaml'), text)
-})
-afterAll(async () => {
-  await connection.close()
-  await server[Symbol.asyncDispose]()
-  await other[Symbol.asyncDispose]()
 })
 
 const put = (key: string, value: string) =>

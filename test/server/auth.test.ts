@@ -17,6 +17,7 @@ import {
   TokenClient,
 } from '../support/clients/token-client.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
 const { READ, WRITE, READWRITE } = Type
 const keys = (key: string, end = '') => ({ key: bytes(key), range_end: bytes(end) })
@@ -27,7 +28,7 @@ const denied = 'PermissionDenied: etcdserver: permission denied'
 const oldRevision = 'InvalidArgument: etcdserver: revision of auth store is old'
 
 const clock = new AdvancingClock(systemClock)
-let server: EmbeddedServer
+const server = suiteServer({ clock })
 let client: TokenClient
 /**
  * Auth tokens. `root` may do everything, `ann` has the permissions of the role `some`, and `bob`
@@ -49,7 +50,6 @@ async function addUser(name: string, role?: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', clock })
   client = new TokenClient(server.port)
   await client.call('UserAdd', { name: 'root', password: 'of all' })
   await client.call('UserGrantRole', { user: 'root', role: 'root' })
@@ -62,10 +62,7 @@ beforeAll(async () => {
   ann = await addUser('ann', 'some')
   bob = await addUser('bob')
 })
-afterAll(async () => {
-  await client?.[Symbol.asyncDispose]()
-  await server?.[Symbol.asyncDispose]()
-})
+afterAll(() => client?.[Symbol.asyncDispose]())
 
 type Call = { [M in Method]: readonly [method: M, fields: Fields<M>] }[Method]
 

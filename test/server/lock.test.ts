@@ -19,8 +19,9 @@ import type { Channel, ClientStream } from '../../src/protocol/grpc/client/chann
 import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { bytes } from '../support/bytes.js'
 import { openPlainChannel } from '../support/network/open-plain-channel.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
 interface Services {
   lock(name: string, lease: number, signal?: AbortSignal): Promise<string>
@@ -211,16 +212,8 @@ async function runScenario(services: Services): Promise<string[]> {
 }
 
 describeWithEtcd('compared with a real etcd', () => {
-  let etcd: RealEtcd
-  let ours: EmbeddedServer
-  beforeAll(async () => {
-    etcd = await startRealEtcd()
-    ours = await startEmbedded({ storage: 'memory' })
-  })
-  afterAll(async () => {
-    await etcd?.[Symbol.asyncDispose]()
-    await ours?.[Symbol.asyncDispose]()
-  })
+  const etcd = suiteResource(() => startRealEtcd())
+  const ours = suiteServer()
 
   test('both servers return the same responses in a lock and election scenario', async () => {
     const [etcdServices, ourServices] = [connectServices(etcd.port), connectServices(ours.port)]
@@ -270,16 +263,12 @@ function etcdctlLock(endpoint: string, name: string) {
 }
 
 describe('a waiting client', () => {
-  let ours: EmbeddedServer
+  const ours = suiteServer()
   let services: Services
-  beforeAll(async () => {
-    ours = await startEmbedded({ storage: 'memory' })
+  beforeAll(() => {
     services = connectServices(ours.port)
   })
-  afterAll(async () => {
-    await services?.close()
-    await ours?.[Symbol.asyncDispose]()
-  })
+  afterAll(() => services?.close())
 
   test('that cancels a lock request leaves the queue', async () => {
     for (const id of [1, 2]) await services.grant(id)

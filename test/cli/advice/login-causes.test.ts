@@ -1,19 +1,17 @@
 // Tests that a failed login is explained by how the credentials were given.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { Etcd } from '../../../src/sdk/client/etcd.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { longTimeoutEnv, run } from '../../support/cli/run.js'
 import { withContexts } from '../../support/cli/with-contexts.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 
-let server: Awaited<ReturnType<typeof startServer>>
+const server = suiteResource(() => startServer({ auth: { rootPassword: 'Zq9' } }))
 
 beforeAll(async () => {
-  server = await startServer({ auth: { rootPassword: 'Zq9' } })
   await (await server.etcd()).put('/a/k', 'v')
 })
-
-afterAll(() => server[Symbol.asyncDispose]())
 
 const login = { ETCDCTL_USER: 'root', ETCDCTL_PASSWORD: 'Zq9' }
 const elsewhere = { ...login, ETCDCTL_ENDPOINTS: '127.0.0.1:1' }

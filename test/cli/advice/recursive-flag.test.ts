@@ -1,6 +1,7 @@
 // Tests that the advice for --recursive and its relatives selects a directory, and no sibling.
 import { expect, test } from 'vitest'
 import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
 const suggestionFor = async (argv: readonly string[]): Promise<string | undefined> =>
@@ -32,9 +33,8 @@ test('an empty key gets no advice that would delete every key', async () => {
 
 test('following the advice keeps the sibling', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const tsctl = (line: string) =>
-    run(['--endpoints', server.endpoint, ...line.split(' ')], { connection: 'real' })
+  const tsctl = createTsctl({ server })
   for (const name of ['pg', 'pg2']) await tsctl(`put /service/${name}/config 1`)
   await tsctl(`del ${await suggestionFor(['del', '/service/pg', '--recursive'])}`)
-  expect(`${(await tsctl('find /service')).stdout}`).toBe('/service/pg2/config\n')
+  expect((await tsctl('find /service')).stdout).toBe('/service/pg2/config\n')
 })

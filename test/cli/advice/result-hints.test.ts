@@ -1,26 +1,24 @@
 // These tests cover the hints that `get` and `del` add to a result on a terminal.
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type RunOptions, run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { beforeAll, expect, test } from 'vitest'
+import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { runWithFastPath } from '../fast-path/run.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const terminal = { columns: 200 }
 
-const tsctl = (args: readonly string[], options: RunOptions = {}) =>
-  run(['--endpoints', server.endpoint, ...args], { connection: 'real', ...options })
+const tsctl = createTsctl({ server })
 
 const discard = (isTTY: boolean) =>
   Object.assign(new Writable({ write: (_chunk, _encoding, done) => done() }), { isTTY })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  await tsctl(['put', '/k/json', '{"kind":"Widget"}'])
-  await tsctl(['put', '/k/pod'], { stdin: 'k8s\0\n\t\n\x02v1\x12\x03Pod' })
-  await tsctl(['put', '/k/secret', 'k8s:enc:aescbc:v1:key1:abc'])
+  await tsctl('put /k/json {"kind":"Widget"}')
+  await tsctl('put /k/pod', { stdin: 'k8s\0\n\t\n\x02v1\x12\x03Pod' })
+  await tsctl('put /k/secret k8s:enc:aescbc:v1:key1:abc')
 })
-afterAll(() => server?.[Symbol.asyncDispose]())
 
 test.each([
   ['/k/pod', 1],
@@ -33,7 +31,7 @@ test.each([
   ['/k/pod --raw', 0],
   ['/k/pod -w json', 0],
 ])('`get %s` suggests --decode %i times', async (args, count) => {
-  const { stderr } = await tsctl(['get', ...args.split(' ')], { terminal })
+  const { stderr } = await tsctl('get', ...args.split(' '), { terminal })
   expect(stderr.match(/^Hint: add --decode/gm) ?? []).toHaveLength(count)
 })
 
@@ -45,27 +43,27 @@ test.each([
 ])(
   '`get %s` names a similar key only to a person, after a linearizable read',
   async (args, hint) => {
-    const { code, stderr } = await tsctl(['get', ...args.split(' ')], { terminal })
+    const { code, stderr } = await tsctl('get', ...args.split(' '), { terminal })
     expect([code, stderr]).toEqual([0, hint])
   },
 )
 
 test.each(['/dir', '/dir/', '-dir'])('the hint of `del %s` spares siblings', async (key) => {
   const name = key.replace(/\/$/, '')
-  for (const suffix of ['/a', '/b/c', '2', '2/a']) await tsctl(['put', '--', name + suffix, 'v'])
-  const { stdout, stderr } = await tsctl(['del', '--', key], { terminal })
-  expect(`${stdout}`).toBe('0\n')
+  for (const suffix of ['/a', '/b/c', '2', '2/a']) await tsctl('put --', name + suffix, 'v')
+  const { stdout, stderr } = await tsctl('del --', key, { terminal })
+  expect(stdout).toBe('0\n')
   const [sentence, command = ''] = stderr.split('\n')
   expect(sentence).toMatch(/^Hint: .* 2 keys are below/)
   await run(command.trim().split(' ').slice(1), { connection: 'real' })
-  const remaining = await tsctl(['get', '--prefix', '--keys-only', '--', name])
-  expect(`${remaining.stdout}`).toBe(`${name}2\n\n${name}2/a\n\n`)
+  const remaining = await tsctl('get --prefix --keys-only --', name)
+  expect(remaining.stdout).toBe(`${name}2\n\n${name}2/a\n\n`)
 })
 
 test('`del` has no hint if it deleted the key, or if only siblings exist', async () => {
-  await tsctl(['put', '/k', 'v'])
-  expect((await tsctl(['del', '/k'], { terminal })).shown).toBe('1\n')
-  expect((await tsctl(['del', '/k/po'], { terminal })).shown).toBe('0\n')
+  await tsctl('put /k v')
+  expect((await tsctl('del /k', { terminal })).shown).toBe('1\n')
+  expect((await tsctl('del /k/po', { terminal })).shown).toBe('0\n')
 })
 
 test.each(['get /k/pod', 'del /k'])('`%s` has no hint for a script or etcdctl', async (line) => {

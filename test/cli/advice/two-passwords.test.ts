@@ -1,25 +1,18 @@
 // Tests the explanation of a login that fails because the password was given in two places.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { longTimeoutEnv, run } from '../../support/cli/run.js'
-import { startEmbedded } from '../../support/servers/embedded.js'
+import { beforeAll, expect, test } from 'vitest'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: Awaited<ReturnType<typeof startEmbedded>>
+const server = suiteServer()
 
-const tsctl = (line: string, env = {}) =>
-  run([`--endpoints=${server.endpoint}`, ...line.split(' ')], {
-    connection: 'real',
-    env: { ...longTimeoutEnv, ...env },
-  })
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   await tsctl('user add root:Zq9')
   await tsctl('user add team:ci --new-user-password=Xw7')
   for (const user of ['root', 'team:ci']) await tsctl(`user grant-role ${user} root`)
   await tsctl('auth enable')
 })
-
-afterAll(() => server[Symbol.asyncDispose]())
 
 test.each([
   ['get a --user=root:Zq9', { ETCDCTL_PASSWORD: 'Xw7' }, '--user and ETCDCTL_PASSWORD'],
@@ -31,7 +24,7 @@ test.each([
     '--dest-user and --dest-password',
   ],
 ])('%s names both sources and neither password', async (line, env, sources) => {
-  const { code, stdout, stderr } = await tsctl(line.replace('URL', server.endpoint), env)
+  const { code, stdout, stderr } = await tsctl(line.replace('URL', server.endpoint), { env })
   expect(code).not.toBe(0)
   expect(`${stdout}${stderr}`).toContain(`${sources} both give a password`)
   expect(`${stdout}${stderr}`).not.toMatch(/Zq9|Xw7/)

@@ -1,22 +1,21 @@
 // Tests the flags and forms that users guess from other commands, and the hints for near misses.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type RunOptions, run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { beforeAll, expect, test } from 'vitest'
+import type { RunOptions } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 
-async function tsctl(line: string | readonly string[], options: RunOptions = {}): Promise<string> {
-  const args = typeof line === 'string' ? line.split(' ') : line
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint, NO_COLOR: '1', PAGER: 'cat' }
-  const { code, shown } = await run(args, { connection: 'real', env, ...options })
+const tsctl = createTsctl({ server, env: { NO_COLOR: '1', PAGER: 'cat' } })
+
+async function shownBy(line: string | readonly string[], options: RunOptions = {}) {
+  const { code, shown } = await tsctl(line, options)
   return `${code} ${shown}`
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  for (const value of ['one', 'two', 'three']) await tsctl(`put /app/a ${value}`)
+  for (const value of ['one', 'two', 'three']) await shownBy(`put /app/a ${value}`)
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 test.each([
   ['lease grant 1m', /^0 .*TTL\(60s\)/],
@@ -39,7 +38,7 @@ test.each([
   ['history /app/a --since 99', /^1 .*99/],
   ['history /app/a --since 2h', /^1 .*use a revision/],
 ])('%s', async (line, expected) => {
-  expect(await tsctl(line)).toMatch(expected)
+  expect(await shownBy(line)).toMatch(expected)
 })
 
 test.each([
@@ -48,7 +47,7 @@ test.each([
   ['history /app --no-pager', 'use /app/ instead of /app\n'],
   ['history /app/a --since 5 --no-pager', '/app/a has no changes since revision 5'],
 ])('on a terminal, `%s` says: %s', async (line, hint) => {
-  expect(await tsctl(line, { terminal: { columns: 80 } })).toContain(hint)
+  expect(await shownBy(line, { terminal: { columns: 80 } })).toContain(hint)
 })
 
 test.each([
@@ -56,7 +55,7 @@ test.each([
   ['value("/k") = \'a b\'', 'quote the value: value("/k") = "a b"'],
   ['version(/k) > "0"', 'use double quotes and spaces as in version("/key") > "0"'],
 ])('txn --if %s shows the right form', async (comparison, advice) => {
-  expect(await tsctl(['txn', '--if', comparison, '--then', 'get a'])).toBe(
+  expect(await shownBy(['txn', '--if', comparison, '--then', 'get a'])).toBe(
     `3 Error: malformed comparison: ${comparison}; ${advice}\n`,
   )
 })

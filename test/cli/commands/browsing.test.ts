@@ -8,8 +8,9 @@ import { writeSampleHistory } from '../../data/keyspace/sample-history.js'
 import { lastLine, run } from '../../support/cli/run.js'
 import { open } from '../../support/clients/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
 /**
  * Each scenario is a command line without --from, and its expected output for the shared sample
@@ -122,18 +123,14 @@ async function makeLaterChanges(connection: Connection): Promise<void> {
   await connection.kv.put({ key: Buffer.from('/later'), value: Buffer.from('x') })
 }
 
-let server: EmbeddedServer
+const server = suiteServer()
 let connection: Connection
 let lastRevision = 0
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
   lastRevision = (await writeSampleHistory(connection)).last
 })
-afterAll(async () => {
-  await connection?.close()
-  await server?.[Symbol.asyncDispose]()
-})
+afterAll(() => connection?.close())
 
 describe('the bundled server', () => {
   describe('at the current revision', () =>
@@ -168,10 +165,9 @@ describe('the bundled server', () => {
 })
 
 describeWithEtcd('a real etcd', () => {
-  let etcd: RealEtcd
+  const etcd = suiteResource(() => startRealEtcd())
   let snapshotFile: string
   beforeAll(async () => {
-    etcd = await startRealEtcd()
     snapshotFile = path.join(etcd.dir, 'saved.db')
     const etcdConnection = await open(etcd.endpoint)
     await writeSampleHistory(etcdConnection)
@@ -179,7 +175,6 @@ describeWithEtcd('a real etcd', () => {
     await makeLaterChanges(etcdConnection)
     await etcdConnection.close()
   })
-  afterAll(() => etcd?.[Symbol.asyncDispose]())
   describe('at an older revision', () => {
     scenarioTests(thirdOfScenarios(1), () => ({
       env: env(etcd.endpoint),

@@ -1,38 +1,34 @@
 // Tests the commands that depend on the current state of the cluster: `txn --if` and `wait`.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { expect, test } from 'vitest'
 import { lastLine, run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 test('txn with flags does not read stdin, and exits with 7 if a comparison fails without --else', async () => {
   const absent = ['txn', '--if', 'create("t") = "0"', '--then', 'put t 1', '--then', 'put u 2']
-  expect(await tsctl(...absent)).toBe('0 | SUCCESS\n\nOK\n\nOK')
-  expect(await tsctl(...absent)).toBe('7 | FAILURE')
-  expect(await tsctl(...absent, '--else', 'get t')).toBe('0 | FAILURE\n\nt\n1')
-  expect(await tsctl('txn', '--if', 'create("t") = "0"')).toMatch(/^128 .*--then/)
-  expect(await tsctl('txn', '--then', 'put t 3 --if-absent')).toMatch(/^3 /)
+  expect(await tsctl.summary(absent)).toBe('0 | SUCCESS\n\nOK\n\nOK')
+  expect(await tsctl.summary(absent)).toBe('7 | FAILURE')
+  expect(await tsctl.summary(absent, '--else', 'get t')).toBe('0 | FAILURE\n\nt\n1')
+  expect(await tsctl.summary('txn --if', 'create("t") = "0"')).toMatch(/^128 .*--then/)
+  expect(await tsctl.summary("txn --then 'put t 3 --if-absent'")).toMatch(/^3 /)
 })
 
 test('wait exits when the key meets the condition, or with 7 on timeout', async () => {
   const waiting = [
-    tsctl('wait', 'w', '--timeout', '60s'),
-    tsctl('wait', 'w', '--value', 'ready', '--timeout', '60s'),
-    tsctl('wait', 'a', '--deleted', '--timeout', '60s'),
+    tsctl.summary('wait w --timeout 60s'),
+    tsctl.summary('wait w --value ready --timeout 60s'),
+    tsctl.summary('wait a --deleted --timeout 60s'),
   ]
-  expect(await tsctl('wait', 'never', '--timeout', '1s')).toBe(
+  expect(await tsctl.summary('wait never --timeout 1s')).toBe(
     '7 | Error: "never" does not exist after 1s',
   )
-  await tsctl('put', 'w', 'soon')
-  await tsctl('put', 'w', 'ready')
-  await tsctl('del', 'a')
+  await tsctl('put w soon')
+  await tsctl('put w ready')
+  await tsctl('del a')
   expect(await Promise.all(waiting)).toEqual(['0', '0', '0'])
 })
 

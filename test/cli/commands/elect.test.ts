@@ -1,11 +1,13 @@
 // Tests `elect`: argument parsing, and elections over a real socket among tsctl processes and with
 // the real etcdctl. One candidate leads at a time while the others wait or listen.
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseElectOptions } from '../../../src/cli/commands/elect.js'
 import { liveRun } from '../../support/cli/live-run.js'
 import { failing, lastLine, run } from '../../support/cli/run.js'
 import { etcdctl } from '../../support/cli/tools.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { queueKeys, waitForQueueLength } from './queue-keys.js'
@@ -48,21 +50,19 @@ function electionTests(
   startServer: () => Promise<RunningServer>,
   { includesAllCases }: { includesAllCases: boolean },
 ): void {
-  let server: RunningServer
+  const server = suiteResource(() => startServer())
   let env: Record<string, string>
   let name: string
   let count = 0
-  beforeAll(async () => {
-    server = await startServer()
+  beforeAll(() => {
     env = { ETCDCTL_ENDPOINTS: server.endpoint }
   })
-  afterAll(() => server?.[Symbol.asyncDispose]())
   beforeEach(() => {
     count++
     name = `election${count}`
   })
 
-  const tsctl = (...args: string[]) => run(args, { env, connection: 'real' })
+  const tsctl = createTsctl(() => ({ env }))
   const keys = () => queueKeys({ name, env })
   const waitForKeyCount = (keyCount: number) => waitForQueueLength(keyCount, { name, env })
 
@@ -71,8 +71,8 @@ function electionTests(
     await leader.waitForOutput(/p1\n/)
     const [key] = await keys()
     expect(leader.stdout()).toBe(`${key}\np1\n`)
-    const { stdout } = await tsctl('lease', 'timetolive', key?.split('/')[1] ?? '')
-    expect(stdout.toString()).toMatch(/TTL\(60s\)/)
+    const { stdout } = await tsctl('lease timetolive', key?.split('/')[1] ?? '')
+    expect(stdout).toMatch(/TTL\(60s\)/)
     leader.interrupt(signal)
     expect(await leader.code).toBe(0)
     expect(leader.stderr()).toBe('')
@@ -82,7 +82,7 @@ function electionTests(
   test('a leader exits when its key is deleted', async () => {
     const leader = liveRun(['elect', name, 'p1'], env)
     await leader.waitForOutput(/p1\n/)
-    await tsctl('del', '--prefix', `${name}/`)
+    await tsctl('del --prefix', `${name}/`)
     expect([await leader.code, leader.stderr()]).toEqual([1, 'Error: elect: session expired\n'])
   })
 

@@ -1,34 +1,27 @@
 // Tests `get --stream`, which prints the same output as `get` in every format, but prints each
 // chunk as it arrives.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { RangeResponse, RangeStreamResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { liveRun } from '../../support/cli/live-run.js'
-import { lastLine, type Run, run } from '../../support/cli/run.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import { startFakeServer } from '../../support/servers/fake-server.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer({ config: { maxRequestBytes: 20_000 } })
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', config: { maxRequestBytes: 20_000 } })
   const value = 'v'.repeat(100)
   for (let batch = 0; batch < 3; batch++) {
     const lines = Array.from({ length: 100 }, (_, i) => `put k${batch}${i} ${value}`)
     const text = `\n${lines.join('\n')}\n\n\n`
-    expect((await tsctl(['txn'], text)).code).toBe(0)
+    expect((await tsctl('txn', { stdin: text })).code).toBe(0)
   }
 })
-afterAll(async () => {
-  await server?.[Symbol.asyncDispose]()
-})
 
-const tsctl = (args: readonly string[], stdin?: string): Promise<Run> =>
-  run([...args, `--endpoints=${server.endpoint}`], {
-    connection: 'real',
-    ...(stdin !== undefined && { stdin }),
-  })
+const tsctl = createTsctl({ server })
 
 describe('get --stream prints the same output as get', () => {
   const formats = ['simple', 'json', 'fields', 'protobuf', 'jsonl', 'csv', 'yaml'] as const
@@ -53,18 +46,18 @@ describe('get --stream prints the same output as get', () => {
   })
   const cases = repetitions({ always, all })
   test.each(cases)('%s: %s', async (format, range) => {
-    const whole = await tsctl(['get', ...range, '-w', format])
-    const streamed = await tsctl(['get', ...range, '-w', format, '--stream'])
-    expect(streamed.stdout.equals(whole.stdout)).toBe(true)
+    const whole = await tsctl('get', ...range, '-w', format)
+    const streamed = await tsctl('get', ...range, '-w', format, '--stream')
+    expect(streamed.stdoutBytes.equals(whole.stdoutBytes)).toBe(true)
     expect(streamed).toMatchObject({ code: whole.code, stderr: whole.stderr })
   })
 
   test('with --print-value-only and with --count-only', async () => {
     for (const args of [['--print-value-only'], ['--count-only', '-w', 'fields']]) {
-      const whole = await tsctl(['get', 'k', '--prefix', ...args])
-      const streamed = await tsctl(['get', 'k', '--prefix', ...args, '--stream'])
+      const whole = await tsctl('get k --prefix', ...args)
+      const streamed = await tsctl('get k --prefix', ...args, '--stream')
       expect(whole.stdout.length).toBeGreaterThan(0)
-      expect(streamed.stdout.equals(whole.stdout)).toBe(true)
+      expect(streamed.stdoutBytes.equals(whole.stdoutBytes)).toBe(true)
     }
   })
 })
@@ -75,7 +68,7 @@ describe('get --stream is rejected', () => {
     [['--order=DESCEND'], 'RangeStream does not support custom sort orders'],
     [['--min-mod-rev=2'], 'RangeStream does not support revision filters'],
   ])('with %s', async (args, message) => {
-    const result = await tsctl(['get', 'k', '--prefix', '--stream', ...args])
+    const result = await tsctl('get k --prefix --stream', ...args)
     expect(result.code).toBe(1)
     expect(lastLine(result)).toBe(`Error: rpc error: code = Unimplemented desc = ${message}`)
   })
@@ -89,7 +82,7 @@ describe('get --stream is rejected', () => {
     ],
     [['--rev=999'], 1, 'Error: etcdserver: mvcc: required revision is a future revision'],
   ])('with %s', async (args, code, message) => {
-    const result = await tsctl(['get', 'k', '--prefix', '--stream', ...args])
+    const result = await tsctl('get k --prefix --stream', ...args)
     expect([result.code, lastLine(result), result.stdout.length]).toEqual([code, message, 0])
   })
 })

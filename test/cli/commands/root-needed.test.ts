@@ -1,11 +1,12 @@
 // Tests that a denied maintenance command asks for the role root, not for a permission on keys.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { mayHaveBeenApplied } from '../../../src/connection/failure-rules.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { failing, run } from '../../support/cli/run.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 
-let server: Awaited<ReturnType<typeof startServer>>
+const server = suiteResource(() => startServer({ auth: { rootPassword: 'pw' } }))
 
 const runAs = (user: string, line: string) =>
   run([...line.split(' '), `--endpoints=${server.endpoint}`, `--user=${user}:pw`], {
@@ -13,10 +14,8 @@ const runAs = (user: string, line: string) =>
   })
 
 beforeAll(async () => {
-  server = await startServer({ auth: { rootPassword: 'pw' } })
   await runAs('root', 'user add shop:pw')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const explanation = /^this request needs the role root, which user shop does not have; /m
 

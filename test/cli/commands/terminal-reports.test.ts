@@ -92,15 +92,15 @@ test.each([
 
 test('find --sort-by size shows the size only to a reader', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const tsctl = async (line: string, options = {}) =>
+  const serverRows = async (line: string, options = {}) =>
     (await list(`${line} --endpoints ${server.endpoint}`, { connection: 'real', ...options })).rows
-  await tsctl('put k value')
+  await serverRows('put k value')
   for (const flag of ['-w simple', '-w table']) {
-    expect(await tsctl(`find --sort-by size ${flag}`, onTerminal)).toContain('5 B')
-    expect(await tsctl(`find --sort-by size ${flag}`)).toBe(await tsctl(`find ${flag}`))
+    expect(await serverRows(`find --sort-by size ${flag}`, onTerminal)).toContain('5 B')
+    expect(await serverRows(`find --sort-by size ${flag}`)).toBe(await serverRows(`find ${flag}`))
   }
   for (const flag of ['-0', '-w csv', '--long=false'])
-    expect(await tsctl(`find --sort-by size ${flag}`, onTerminal)).toBe(
-      await tsctl(`find ${flag}`, onTerminal),
+    expect(await serverRows(`find --sort-by size ${flag}`, onTerminal)).toBe(
+      await serverRows(`find ${flag}`, onTerminal),
     )
 })

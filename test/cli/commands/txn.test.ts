@@ -11,6 +11,7 @@ import { exitCodeOf } from '../../../src/cli/errors.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
 import { lastLine, run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
@@ -284,11 +285,10 @@ test('txn takes no arguments', async () => {
 
 async function checkLeaseComparisons({ endpoint }: { endpoint: string }): Promise<void> {
   const env = { ETCDCTL_ENDPOINTS: endpoint }
-  const tsctl = async (args: string[], stdin = '') =>
-    (await run(args, { env, stdin, connection: 'real' })).stdout.toString()
-  const [, id] = /^lease (\w+) /.exec(await tsctl(['lease', 'grant', '60'])) ?? []
-  await tsctl(['put', 'bound', 'v', `--lease=${id}`])
-  const evaluate = (compare: string) => tsctl(['txn'], `${compare}\n\n\n\n`)
+  const tsctl = createTsctl({ env })
+  const [, id] = /^lease (\w+) /.exec(await tsctl.ok('lease grant 60')) ?? []
+  await tsctl('put bound v', `--lease=${id}`)
+  const evaluate = (compare: string) => tsctl.ok('txn', { stdin: `${compare}\n\n\n\n` })
   expect(await evaluate(`lease("bound") = "${id}"`)).toBe('SUCCESS\n')
   expect(await evaluate(`lease("bound") != "0"`)).toBe('SUCCESS\n')
   expect(await evaluate(`lease("bound") = "0"`)).toBe('FAILURE\n')

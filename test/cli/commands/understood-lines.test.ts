@@ -1,15 +1,14 @@
 // Tests the spellings that users bring from etcdctl and SQL, which have only one meaning.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { freePorts } from '../../support/network/free-ports.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-const tsctl = (line: string) => liveTsctl(() => server)(...line.split(' '))
+const server = suiteServer()
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const pairs = [
     '/b/x {"n":1}',
     '/b/x {"n":2}',
@@ -21,7 +20,6 @@ beforeAll(async () => {
   for (const pair of pairs) await tsctl(`put ${pair}`)
   await tsctl('del /b/gone')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 describe('--prefix', () => {
   test.each([
@@ -29,34 +27,34 @@ describe('--prefix', () => {
     ...['find /b/ --name none --expect-count 0', 'ls /b- --separator -', 'diff /b/ /a/'],
     ...['copy /b/ /a --dry-run', 'rollback /b/ --deleted --dry-run'],
   ])('changes nothing in `%s`', async (line) => {
-    const expected = await tsctl(line)
+    const expected = await tsctl.summary(line)
     expect(expected).toMatch(/^0/)
-    expect(await tsctl(`${line} --prefix`)).toBe(expected)
+    expect(await tsctl.summary(`${line} --prefix`)).toBe(expected)
   })
 
   test.each([
     ...['ls /b', 'ls /b/*', 'du /b', 'export /b', 'diff /a/ /b', 'diff /b /a/', 'copy /b /c'],
     ...['rollback /b --deleted --yes', 'env /b true'],
   ])('is refused in `%s`, which would leave out keys', async (line) => {
-    expect(await tsctl(`--prefix ${line}`.replace(/^(\S+) (\S+)/, '$2 $1'))).toMatch(
+    expect(await tsctl.summary(`--prefix ${line}`.replace(/^(\S+) (\S+)/, '$2 $1'))).toMatch(
       /^128 \| Error: --prefix would also select .*; write \/b\/$/,
     )
   })
 
   test('makes find and history select as get does', async () => {
-    expect(await tsctl('find /b --prefix --columns key,name')).toBe(
+    expect(await tsctl.summary('find /b --prefix --columns key,name')).toBe(
       '0 | /b-old/y\ty\n/b/x\tx\n/b/y\ty',
     )
-    expect(await tsctl('find /b')).toBe('0 | /b/x\n/b/y')
-    expect(await tsctl('find /b/g --prefix --deleted --columns key')).toBe('0 | /b/gone')
-    expect(await tsctl('history /b- --prefix --columns key')).toBe('0 | /b-old/y')
-    expect(await tsctl('history /b- --columns key')).toBe('0')
+    expect(await tsctl.summary('find /b')).toBe('0 | /b/x\n/b/y')
+    expect(await tsctl.summary('find /b/g --prefix --deleted --columns key')).toBe('0 | /b/gone')
+    expect(await tsctl.summary('history /b- --prefix --columns key')).toBe('0 | /b-old/y')
+    expect(await tsctl.summary('history /b- --columns key')).toBe('0')
   })
 
   test.each(['ls /b/*', 'find /b/* --prefix'])(
     '`%s` is still refused as a wildcard',
     async (line) => {
-      expect(await tsctl(line)).toMatch(/^128 .*not a wildcard/)
+      expect(await tsctl.summary(line)).toMatch(/^128 .*not a wildcard/)
     },
   )
 })
@@ -64,7 +62,7 @@ describe('--prefix', () => {
 test.each(['get /b/ --prefix', 'get /b/ --prefix --sort-by .n', 'find /b --sort-by .n', 'ls /b'])(
   '`%s` takes --order asc and desc',
   async (line) => {
-    const namesIn = (order: string) => tsctl(`${line} --columns name --order ${order}`)
+    const namesIn = (order: string) => tsctl.summary(`${line} --columns name --order ${order}`)
     expect([await namesIn('asc'), await namesIn('DESC')]).toEqual(['0 | x\ny', '0 | y\nx'])
     expect(await namesIn('de')).toMatch(/^[14] /)
   },
@@ -85,8 +83,8 @@ describe('-w json', () => {
       'auth export --columns name',
     ],
   ])('of `%s` is the array of the objects of jsonl', async (line) => {
-    const [, objects = ''] = (await tsctl(`${line} -w jsonl`)).split(' | ')
-    expect(await tsctl(`${line} -w json`)).toBe(`0 | [${objects.replaceAll('\n', ',')}]`)
+    const [, objects = ''] = (await tsctl.summary(`${line} -w jsonl`)).split(' | ')
+    expect(await tsctl.summary(`${line} -w json`)).toBe(`0 | [${objects.replaceAll('\n', ',')}]`)
   })
 
   test.each([
@@ -97,15 +95,15 @@ describe('-w json', () => {
     ],
     ...['top --where kind=member', 'watch /b/x --columns key', 'put /k 1 --columns revision'],
   ])('is refused in `%s`, whose JSON has another shape', async (line) => {
-    expect(await tsctl(`${line} -w json`)).toMatch(/^4 .* does not work with the format json/)
+    expect(await tsctl.summary(`${line} -w json`)).toMatch(
+      /^4 .* does not work with the format json/,
+    )
   })
 
   test('is not changed by a variable', async () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COLUMNS: 'key' }
     const jsonOf = async (line: string) =>
-      JSON.parse(
-        `${(await run([...line.split(' '), '-w', 'json'], { env, connection: 'real' })).stdout}`,
-      )
+      JSON.parse((await tsctl(line, '-w', 'json', { env })).stdout)
     expect(await jsonOf('get /a/z')).toMatchObject({ kvs: [{ value: 'Mw==' }] })
     expect(await jsonOf('find /a --where size=1')).toMatchObject([{ key: '/a/z', version: 1 }])
   })
@@ -113,8 +111,10 @@ describe('-w json', () => {
   test('is complete if the command then fails', async () => {
     const [port] = await freePorts(1)
     const line = `endpoint health --endpoints=127.0.0.1:${port} --command-timeout=50ms`
-    expect(await tsctl(`${line} --columns health -w json`)).toMatch('1 | [{"health":false}] | ')
-    expect(await tsctl('get /b/ --prefix --columns name --require .n=3 -w json')).toMatch(
+    expect(await tsctl.summary(`${line} --columns health -w json`)).toMatch(
+      '1 | [{"health":false}] | ',
+    )
+    expect(await tsctl.summary('get /b/ --prefix --columns name --require .n=3 -w json')).toMatch(
       '7 | [{"name":"x"}] | ',
     )
   })
@@ -126,5 +126,5 @@ test.each([
   ['--columns key', /^0 \| \{"key":"\/b\/x"\}$/],
   ['--only put', /^0 \| \{"event":"PUT"(?!.*previous)/],
 ])('`watch %s` needs no second flag', async (flags, expected) => {
-  expect(await tsctl(`watch /b/x --rev 3 --count 1 -w jsonl ${flags}`)).toMatch(expected)
+  expect(await tsctl.summary(`watch /b/x --rev 3 --count 1 -w jsonl ${flags}`)).toMatch(expected)
 })

@@ -5,16 +5,17 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type LiveRun, liveRun } from '../../support/cli/live-run.js'
 import { lastLine, type RunOptions, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { splitWithShell } from '../../support/programs/split-with-shell.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 /** Returns a fake connection whose watches yield these responses and then end. */
 function fakeWatchConnection(...responses: DeepPartial<WatchResponse>[]) {
@@ -281,13 +282,7 @@ test('as etcdctl, an interactive session takes the key from the environment and 
 })
 
 describeWithEtcd('watch on a real etcd', () => {
-  let etcd: RealEtcd
-  beforeAll(async () => {
-    etcd = await startRealEtcd()
-  })
-  afterAll(async () => {
-    await etcd?.[Symbol.asyncDispose]()
-  })
+  const etcd = suiteResource(() => startRealEtcd())
 
   let count = 0
   let prefix = ''

@@ -2,7 +2,7 @@
 // output, the errors and the stored data must be the same as with the full CLI alone.
 import { closeSync, openSync } from 'node:fs'
 import { constants } from 'node:http2'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { DescriptorOutput } from '../../../src/platform/streams/descriptor-output.js'
 import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
@@ -12,7 +12,7 @@ import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { deadPort, rawServer, serve } from '../../support/grpc/harness.js'
 import { bareServer, sendResponse } from '../../support/grpc/http2-server.js'
 import { needsLinux } from '../../support/runner/skipping.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { createSlowConnectClock, runWithFastPath } from './run.js'
 
 ignoreStalls()
@@ -24,9 +24,8 @@ const servePuts = (handle: () => Promise<Uint8Array>) =>
   serve({ [putPath]: { kind: 'unary', handle } })
 
 describe('with a healthy server', () => {
-  let server: EmbeddedServer
+  const server = suiteServer()
   beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory' })
     for (const [key, value] of [
       ['a', '1'],
       ['ab', 'zwei\nZeilen'],
@@ -38,9 +37,6 @@ describe('with a healthy server', () => {
     await run(['lease', 'grant', '600', '--endpoints', server.endpoint], { connection: 'real' })
     const long = ['put', 'long', 'x'.repeat(100_000), '--endpoints', server.endpoint]
     await run(long, { connection: 'real' })
-  })
-  afterAll(async () => {
-    await server?.[Symbol.asyncDispose]()
   })
 
   test.each([

@@ -2,34 +2,21 @@
 // no-break space.
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { type ContextsFixture, withContexts } from '../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { withContexts } from '../../support/cli/with-contexts.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-let contexts: ContextsFixture
-
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-  contexts = await withContexts()
-})
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
+const contexts = suiteResource(() => withContexts())
 
 const pasted = (text: string): string => text.replaceAll('_', '\u00a0')
 
-async function tsctl(line: string, stdin = '') {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const args = pasted(line).split(' ')
-  const { code, stdout, stderr } = await contexts.run(args, { connection: 'real', env, stdin })
-  return { code, stdout: stdout.toString(), stderr }
-}
+const tsctl = createTsctl(() => ({ server, env: contexts.env }))
+const paste = (line: string, stdin = '') => tsctl(pasted(line).split(' '), { stdin })
 
 const silent = { code: 0, stderr: '' }
 const naming = (line: number) => expect.stringMatching(`(line |:)${line}: .*no-break`)
@@ -52,12 +39,12 @@ describe('a context', () => {
     ['    backup: a_', 6],
   ])('with %j only reads, even after an edit, and leaves the others alone', async (lines, line) => {
     await writeContexts(lines)
-    expect(await tsctl('context set test --dial-timeout 9s')).toMatchObject(silent)
-    const write = await tsctl('--context prod put k v')
+    expect(await paste('context set test --dial-timeout 9s')).toMatchObject(silent)
+    const write = await paste('--context prod put k v')
     expect(write.code).not.toBe(0)
     expect(write.stderr).toMatch(RegExp(`nothing was written: .*:${line}: .*no-break`))
-    expect(await tsctl('--context prod get k')).toMatchObject(silent)
-    expect(await tsctl('--context test put k v')).toMatchObject(silent)
+    expect(await paste('--context prod get k')).toMatchObject(silent)
+    expect(await paste('--context test put k v')).toMatchObject(silent)
   })
 
   test.each([
@@ -71,13 +58,13 @@ describe('a context', () => {
     await writeContexts(lines, { isLast: true })
     const before = contexts.text()
     for (const command of ['--context prod get k', 'context remove prod'])
-      expect(await tsctl(command)).toMatchObject({ code: 1, stderr: naming(line) })
+      expect(await paste(command)).toMatchObject({ code: 1, stderr: naming(line) })
     expect(contexts.text()).toBe(before)
   })
 
   test('names the space that makes a value invalid', async () => {
     await writeContexts('    readOnly: true_# note')
-    expect(await tsctl('--context prod put k v')).toMatchObject({ code: 1, stderr: naming(6) })
+    expect(await paste('--context prod put k v')).toMatchObject({ code: 1, stderr: naming(6) })
   })
 
   test.each([
@@ -86,15 +73,15 @@ describe('a context', () => {
     '    passwordCommand: echo a:_b',
   ])('with %j writes silently', async (lines) => {
     await writeContexts(lines)
-    expect(await tsctl('--context prod put k v --strict=all')).toMatchObject(silent)
+    expect(await paste('--context prod put k v --strict=all')).toMatchObject(silent)
   })
 
   test.each(['/a/_', '/a/\u3000', '\u3000あ/', '"_/a/"', '/a/\u200b'])(
     'with the prefix %j only reads',
     async (item) => {
       await writeContexts(`    protect: [/b/, ${item}]`)
-      expect((await tsctl('--context prod put k v')).stderr).toMatch(/damaged guard.*:6: /)
-      expect((await tsctl('--context prod get k')).code).toBe(0)
+      expect((await paste('--context prod put k v')).stderr).toMatch(/damaged guard.*:6: /)
+      expect((await paste('--context prod get k')).code).toBe(0)
     },
   )
 
@@ -106,18 +93,18 @@ describe('a context', () => {
     ['    protect\u2060: [/a/]', 'protect\\u2060'],
   ])('with %j has an unknown field', async (lines, field) => {
     await writeContexts(lines)
-    const { code, stderr } = await tsctl('--context prod del k')
+    const { code, stderr } = await paste('--context prod del k')
     expect([code, stderr]).toEqual([7, expect.stringContaining(`:6: unknown field: ${field};`)])
   })
 
   test('is saved with quotes around a special space', async () => {
     await writeContexts('')
-    expect(await tsctl('context set prod --password-command _a_#')).toMatchObject(silent)
+    expect(await paste('context set prod --password-command _a_#')).toMatchObject(silent)
     expect(contexts.text()).toContain(pasted('"_a_#"'))
-    expect(await tsctl('context set prod --protect /Salle_#1/')).toMatchObject(silent)
-    expect((await tsctl('context set prod --protect /a/,_/b/')).stderr).toContain('start or end')
+    expect(await paste('context set prod --protect /Salle_#1/')).toMatchObject(silent)
+    expect((await paste('context set prod --protect /a/,_/b/')).stderr).toContain('start or end')
     expect(contexts.text()).toContain(pasted('["/Salle_#1/"]'))
-    expect((await tsctl('--context prod put k v')).code).toBe(0)
+    expect((await paste('--context prod put k v')).code).toBe(0)
   })
 })
 
@@ -126,7 +113,7 @@ describe('import', () => {
     'refuses a name that is indented with a special space%s',
     async (flags) => {
       await etcd.put('/app/db/port', '5432')
-      const result = await tsctl(`import - --to-prefix /app${flags}`, pasted('db:\n_ port: 1\n'))
+      const result = await paste(`import - --to-prefix /app${flags}`, pasted('db:\n_ port: 1\n'))
       expect(result).toMatchObject({ code: 1, stderr: naming(2) })
       expect(await etcd.get('/app/db/port')).toBe('5432')
     },
@@ -141,9 +128,9 @@ describe('import', () => {
   ])('accepts the %s text %j only with --force', async (format, text, key, value) => {
     const line = `import - --to-prefix /forced --format ${format}`
     const stderr = expect.stringMatching(/no-break.*(quote|escape).*--force/)
-    expect(await tsctl(line, pasted(text))).toMatchObject({ code: 1, stderr })
+    expect(await paste(line, pasted(text))).toMatchObject({ code: 1, stderr })
     const warned = { code: 0, stderr: expect.stringMatching(/^Warning: .*no-break/) }
-    expect(await tsctl(`${line} --force --strict=all`, pasted(text))).toMatchObject(warned)
+    expect(await paste(`${line} --force --strict=all`, pasted(text))).toMatchObject(warned)
     expect(await etcd.get(pasted(`/forced/${key}`))).toBe(value)
   })
 
@@ -151,14 +138,14 @@ describe('import', () => {
     const file = path.join(contexts.folder, 'names.yaml')
     writeFileSync(file, pasted('roles:\n  _a: []\n'))
     const warned = { code: 0, stderr: naming(2) }
-    expect(await tsctl(`auth import ${file} --dry-run --force`)).toMatchObject(warned)
-    expect((await tsctl(`diff /none --to ${file} --force`)).stderr).toMatch(/^Warning: .*line 2: /)
+    expect(await paste(`auth import ${file} --dry-run --force`)).toMatchObject(warned)
+    expect((await paste(`diff /none --to ${file} --force`)).stderr).toMatch(/^Warning: .*line 2: /)
   })
 
   test.each(['import - --to-prefix /app', 'import - --format json', 'auth import - --dry-run'])(
     '`%s` refuses JSON that is indented with special spaces',
     async (line) => {
-      const result = await tsctl(line, pasted('{\n__"users":_1\n}'))
+      const result = await paste(line, pasted('{\n__"users":_1\n}'))
       expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/^Error.*2: .*JSON/) })
       expect(result.stderr).toEqual(naming(2))
     },
@@ -176,12 +163,12 @@ describe('import', () => {
     ['import -', reordered('  value: _1'), 6],
     ['auth import - --dry-run --prune', 'roles:\n  a:\n  - read: _/a/\nusers:\n', 3],
   ])('`%s` refuses %j', async (line, text, lineNumber) => {
-    const result = await tsctl(line, pasted(text))
+    const result = await paste(line, pasted(text))
     expect(result).toMatchObject({ code: 1, stderr: naming(lineNumber) })
   })
 
   test.each([exported, reordered])('refuses an export that loses a field', async (format) => {
-    const result = await tsctl('import -', pasted(format('  value: a\n  _lease: "1f"')))
+    const result = await paste('import -', pasted(format('  value: a\n  _lease: "1f"')))
     expect(result).toMatchObject({ code: 1, stderr: naming(7) })
   })
 })
@@ -193,7 +180,7 @@ test.each([
 ])('`%s` refuses special indentation', async (line, text, lineNumber) => {
   const file = path.join(contexts.folder, 'settings.yaml')
   writeFileSync(file, pasted(text))
-  const result = await tsctl(line.replace('FILE', file))
+  const result = await paste(line.replace('FILE', file))
   expect(result).toMatchObject({ code: 1, stderr: naming(lineNumber) })
 })
 
@@ -209,7 +196,7 @@ describe('keys and values with special spaces', () => {
 
   async function expectImport(args: string, stdin = ''): Promise<void> {
     await etcd.deletePrefix('/spaces/')
-    expect(await tsctl(`import ${args} --strict=all`, stdin)).toMatchObject(silent)
+    expect(await paste(`import ${args} --strict=all`, stdin)).toMatchObject(silent)
     const imported: Record<string, string> = {}
     for await (const { key, valueBytes } of etcd.list('/spaces/')) imported[key] = `${valueBytes}`
     expect(imported).toEqual(entries)
@@ -223,20 +210,20 @@ describe('keys and values with special spaces', () => {
 
   test.each(formats)('pass through export %s', async (format, flags) => {
     for (const [key, value] of Object.entries<string>(entries)) await etcd.put(key, value)
-    await expectImport(`-${flags}`, (await tsctl(`export /spaces ${format}`)).stdout)
+    await expectImport(`-${flags}`, (await paste(`export /spaces ${format}`)).stdout)
   })
 
   test('pass through export --to-dir', async () => {
     for (const [key, value] of Object.entries<string>(entries)) await etcd.put(key, value)
     const folder = path.join(contexts.folder, 'export')
-    await tsctl(`export /spaces --to-dir ${folder}`)
+    await paste(`export /spaces --to-dir ${folder}`)
     await expectImport(folder)
   })
 
   test('pass through export --format env, as values', async () => {
     for (const [index, text] of texts.entries()) await etcd.put(`/env/A${index}`, text)
-    const { stdout } = await tsctl('export /env --format env')
-    expect(await tsctl('import - --format env --to-prefix /copy', stdout)).toMatchObject(silent)
+    const { stdout } = await paste('export /env --format env')
+    expect(await paste('import - --format env --to-prefix /copy', stdout)).toMatchObject(silent)
     for (const [index, text] of texts.entries())
       expect(await etcd.get(`/copy/A${index}`)).toBe(text)
   })

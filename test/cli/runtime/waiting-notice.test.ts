@@ -1,18 +1,16 @@
 // These tests check the notices that a command prints when it has no result or is waiting. Only
 // interactive users may see them.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { liveRun } from '../../support/cli/live-run.js'
 import { run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { runWithFastPath } from '../fast-path/run.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 let env: Record<string, string>
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
+beforeAll(() => {
   env = { ETCDCTL_ENDPOINTS: server.endpoint }
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 test('get prints no notice for an empty result', async () => {
   const terminal = { columns: 80 }

@@ -4,17 +4,12 @@
 import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { type GatewayServer, startGateway } from './gateway-server.js'
+import { describe, expect, test } from 'vitest'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { startGateway } from './gateway-server.js'
 
-let ours: GatewayServer
-beforeAll(async () => {
-  ours = await startGateway()
-})
-afterAll(async () => {
-  await ours?.[Symbol.asyncDispose]()
-})
+const ours = suiteResource(() => startGateway())
 
 interface HttpResult {
   status: number
@@ -141,16 +136,8 @@ function parseMasked(body: string): unknown {
 }
 
 describeWithEtcd('the gateway responds like the gateway of etcd', () => {
-  let etcd: RealEtcd
-  let fresh: GatewayServer
-  beforeAll(async () => {
-    etcd = await startRealEtcd()
-    fresh = await startGateway()
-  })
-  afterAll(async () => {
-    await etcd?.[Symbol.asyncDispose]()
-    await fresh?.[Symbol.asyncDispose]()
-  })
+  const etcd = suiteResource(() => startRealEtcd())
+  const fresh = suiteResource(() => startGateway())
 
   test.each(requests.map(([path, body], at) => [at, path, JSON.stringify(body)] as const))(
     '%d: %s %s',

@@ -3,18 +3,12 @@
 import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { PutRequest, WatchRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(async () => {
-  await server?.[Symbol.asyncDispose]()
-})
+const server = suiteServer()
 
 interface HttpResult {
   status: number

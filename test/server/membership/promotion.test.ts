@@ -3,7 +3,8 @@
 import { expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { promoteMember } from '../../../src/server/peer/client.js'
-import { lastLine, run } from '../../support/cli/run.js'
+import { lastLine } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'
@@ -15,8 +16,7 @@ test("a promotion needs root's token, which a follower forwards", async () => {
   const follower = servers.find((server) => server !== leader)
   if (leader === undefined || follower === undefined) throw new Error('there is no leader')
   const [peerUrl = ''] = leader.service.membership.member(leader.memberId)?.peerUrls ?? []
-  const tsctl = (line: string) =>
-    run(['--endpoints', follower.endpoints.join(), ...line.split(' ')], { connection: 'real' })
+  const tsctl = createTsctl({ server: follower.endpoints.join() })
   const [closedPort] = await freePorts(1)
   const peerUrls = `http://127.0.0.1:${closedPort},${peerUrl.replace('127.0.0.1', 'localhost')}`
   for (const line of [

@@ -1,24 +1,15 @@
 // Tests the KV service over a socket: what ranges return and in which order they filter, sort and
 // limit; what transactions read and change; and the revisions in their headers.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../src/connection/connect.js'
+import { beforeAll, describe, expect, test } from 'vitest'
 import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { bytes } from '../../support/bytes.js'
-import { connected, type Disposable } from '../../support/clients/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { connected } from '../../support/clients/connecting.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let client: Disposable<Connection>
+const server = suiteServer()
+const client = suiteResource(() => connected(server.endpoint))
 const allKeys = { key: bytes('\0'), range_end: bytes('\0') }
-
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  client = await connected(server.endpoint)
-})
-afterAll(async () => {
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
-})
 
 describe('a range', () => {
   // Revisions 2 to 7 write a=5, b=3, c=4, d with an empty value, and then b and a again.

@@ -1,7 +1,6 @@
 // Tests what a member reports about itself and its cluster, its alarms, and which requests a full
 // store still allows.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../src/connection/connect.js'
 import {
   DowngradeRequest_DowngradeAction as DowngradeAction,
   RangeRequest,
@@ -10,26 +9,22 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
 import { bytes } from '../../support/bytes.js'
-import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
+import { connected, failure } from '../../support/clients/connecting.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let client: Disposable<Connection>
+const server = suiteServer({ storage: 'disk', config: { quotaBackendBytes: 400_000 } })
+const client = suiteResource(() => connected(server.endpoint))
 let channel: Channel
 
 const memberID = '10276657743932975437'
 
-beforeAll(async () => {
-  server = await startEmbedded({ config: { quotaBackendBytes: 400_000 } })
-  client = await connected(server.endpoint)
+beforeAll(() => {
   channel = openPlainChannel(server.port)
 })
-afterAll(async () => {
-  await channel?.close()
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
-})
+afterAll(() => channel?.close())
 
 test('status reports a single leader at version 3.7', async () => {
   const status = await client.maintenance.status()

@@ -1,15 +1,15 @@
 // Tests request validation over a socket. Each invalid request must be rejected with etcd's status
 // code and text, and must change nothing.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../src/connection/connect.js'
+import { beforeAll, describe, expect, test } from 'vitest'
 import type { DeepPartial, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
-import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { connected, failure } from '../../support/clients/connecting.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let client: Disposable<Connection>
+const server = suiteServer({ config: { maxRequestBytes: 100_000 } })
+const client = suiteResource(() => connected(server.endpoint))
 const key = Buffer.from('key')
 const value = Buffer.from('v')
 const empty = Buffer.alloc(0)
@@ -17,16 +17,10 @@ const empty = Buffer.alloc(0)
 let revision: string
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', config: { maxRequestBytes: 100_000 } })
-  client = await connected(server.endpoint)
   for (const text of ['1', '2', '3', '4']) await client.kv.put({ key, value: Buffer.from(text) })
   await client.kv.compact({ revision: '3' })
   await client.lease.leaseGrant({ ID: '7', TTL: '1000' })
   revision = (await client.kv.range({ key })).header?.revision ?? ''
-})
-afterAll(async () => {
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
 })
 
 const invalidRequests: [string, () => Promise<unknown>, EtcdErrorCode][] = [

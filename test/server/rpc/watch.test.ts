@@ -2,7 +2,6 @@
 // before new events, no lost events when connections break, and the corner cases that clients rely
 // on.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../src/connection/connect.js'
 import {
   type DeepPartial,
   PutRequest,
@@ -12,30 +11,23 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { bytes } from '../../support/bytes.js'
-import { connected, type Disposable } from '../../support/clients/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { seededRandom } from '../../support/values/seeded-random.js'
 
-let server: EmbeddedServer
-let client: Disposable<Connection>
+const server = suiteServer({ config: { watchProgressNotifyIntervalMs: 100 } })
+const client = suiteResource(() => connected(server.endpoint))
 let channel: Channel
 
-beforeAll(async () => {
-  server = await startEmbedded({
-    storage: 'memory',
-    config: { watchProgressNotifyIntervalMs: 100 },
-  })
-  client = await connected(server.endpoint)
+beforeAll(() => {
   channel = openPlainChannel(server.port)
 })
-afterAll(async () => {
-  await channel?.close()
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
-})
+afterAll(() => channel?.close())
 
 async function put(key: string, value = 'v'): Promise<number> {
   const { header } = await client.kv.put({ key: bytes(key), value: bytes(value) })

@@ -5,8 +5,8 @@ import {
   buildPermissionTable,
   readEffectiveAccess,
 } from '../../../../src/cli/ui/model/cluster/access.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -64,19 +64,19 @@ test('lists the users and roles that have a permission, with their grants', asyn
 test('the role root gives full access, whether it is missing or has a narrow permission', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   await using connection = await connected(server.endpoint)
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const expectFullAccess = async (): Promise<void> => {
-    expect(await tsctl('auth', 'who-can', 'write', '/app/key')).toContain(
+    expect(await tsctl.summary('auth who-can write /app/key')).toContain(
       'user admin, role root: readwrite of all keys',
     )
     const { roles } = buildPermissionTable(await readEffectiveAccess(connection, {}))
     expect(roles).toEqual([{ name: 'root', grants: ['readwrite all keys'] }])
   }
-  await tsctl('user', 'add', 'admin:pw')
-  await tsctl('user', 'grant-role', 'admin', 'root')
+  await tsctl('user add admin:pw')
+  await tsctl('user grant-role admin root')
   await expectFullAccess()
-  await tsctl('role', 'add', 'root')
-  await tsctl('role', 'grant-permission', 'root', 'read', '/other')
+  await tsctl('role add root')
+  await tsctl('role grant-permission root read /other')
   await expectFullAccess()
 })
 

@@ -2,20 +2,18 @@
 // at all, and must never prompt.
 import { once } from 'node:events'
 import net from 'node:net'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { completeKey, completeLeaseId } from '../../../../src/cli/commands/completion/lookup.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { isOpenEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   await run(['put', '/app/mode', '1'], { env: env(), connection: 'real' })
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const env = () => ({ ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' })
 

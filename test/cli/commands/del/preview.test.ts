@@ -1,27 +1,23 @@
 // Tests the previews of what `del` would delete: --dry-run, and the confirmation prompt on a
 // terminal.
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { main } from '../../../../src/cli/main.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 test('del --dry-run prints the keys without deleting them', async () => {
-  await tsctl('put', 'd/1', '1')
-  await tsctl('put', 'd/2', '2')
-  expect(await tsctl('del', 'd/', '--prefix', '--dry-run')).toBe('0 | d/1\nd/2')
-  expect(await tsctl('del', 'd/', '--prefix')).toBe('0 | 2')
+  await tsctl('put d/1 1')
+  await tsctl('put d/2 2')
+  expect(await tsctl.summary('del d/ --prefix --dry-run')).toBe('0 | d/1\nd/2')
+  expect(await tsctl.summary('del d/ --prefix')).toBe('0 | 2')
 })
 
 /** Runs a command on a fake terminal, on which the user types `reply`. */
@@ -52,17 +48,17 @@ test('del prompts before deleting many keys on a terminal, but not in a script o
   const args = ['del', 'many/', '--prefix']
   const fill = async () => {
     const puts = Array.from({ length: 101 }, (_, i) => ['--then', `put many/${i} 1`]).flat()
-    expect(await tsctl('txn', ...puts)).toMatch(/^0 /)
+    expect(await tsctl.summary('txn', ...puts)).toMatch(/^0 /)
   }
   await fill()
   const declined = await runOnTerminal(args, 'no\n')
   expect(declined.code).toBe(7)
   expect(declined.asked).toMatch(/ {2}many\/0\n[\s\S]*and 91 more\nDelete these 101 keys of 127/)
   expect((await runOnTerminal(args, 'y\n')).code).toBe(0)
-  expect(await tsctl('get', 'many/', '--prefix', '--keys-only')).toBe('0')
+  expect(await tsctl.summary('get many/ --prefix --keys-only')).toBe('0')
   await fill()
   expect(await runOnTerminal(args, '', 'etcdctl')).toEqual({ code: 0, asked: '' })
   await fill()
-  expect(await tsctl(...args)).toBe('0 | 101')
+  expect(await tsctl.summary(args)).toBe('0 | 101')
   expect((await runOnTerminal(['del', '', '--prefix'], 'n\n')).asked).toMatch(/EVERY key \(\d+\)/)
 })

@@ -1,29 +1,28 @@
 // Tests the everyday reports of a three-member cluster: their tables on terminals of common widths,
 // and the columns that scripts read by position.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { failing, type RunOptions, run } from '../../../support/cli/run.js'
 import { etcdctl } from '../../../support/cli/tools.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { withAsciiBorders } from '../../../support/etcdctl-differences.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { installedVersion } from '../../../support/servers/etcd-version.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
 
 ignoreStalls()
 
-let cluster: RunningCluster
+const cluster = suiteResource(() => startCluster())
 beforeAll(async () => {
-  cluster = await startCluster()
-  await tsctl(['put', '/app/name', 'shop'])
-  await tsctl(['put', `/app/${'a-long-segment/'.repeat(9)}url`, 'a long value\n'.repeat(30)])
-  await tsctl(['put', '/app/worker', 'up', '--ttl=1h'])
+  await uncolored(['put', '/app/name', 'shop'])
+  await uncolored(['put', `/app/${'a-long-segment/'.repeat(9)}url`, 'a long value\n'.repeat(30)])
+  await uncolored(['put', '/app/worker', 'up', '--ttl=1h'])
 })
-afterAll(() => cluster[Symbol.asyncDispose]())
 
-const tsctl = (args: string[], options: RunOptions = {}) =>
+const uncolored = (args: string[], options: RunOptions = {}) =>
   run([...args, `--endpoints=${cluster.endpoints}`, '--color=never'], {
     connection: 'real',
     ...options,
@@ -53,16 +52,16 @@ describe.each([80, 120, 200])('in %i columns', (columns) => {
     '%s has one line for each row',
     async (command, mainTitles) => {
       const args = [...command.split(' '), '-w=table']
-      const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
+      const { stdout, stderr } = await uncolored(args, { terminal: { columns } })
       const [titles = [], ...rows] = cellsOf(stdout)
       expect(titles).toEqual(expect.arrayContaining(mainTitles))
       expect(rows).toHaveLength(3)
       expect(`${stdout}${stderr}`.split('\n').filter((line) => textWidth(line) > columns)).toEqual(
         [],
       )
-      const { stderr: omissions } = await tsctl([...args, `--width=${columns}`])
+      const { stderr: omissions } = await uncolored([...args, `--width=${columns}`])
       expect(stderr !== '').toBe(/^columns hidden|text shortened/.test(omissions))
-      const [allTitles = []] = cellsOf((await tsctl(args)).stdout)
+      const [allTitles = []] = cellsOf((await uncolored(args)).stdout)
       expect(
         allTitles.filter((title) => !titles.includes(title) && !omissions.includes(title)),
       ).toEqual([])
@@ -72,7 +71,7 @@ describe.each([80, 120, 200])('in %i columns', (columns) => {
 
 test('under the name etcdctl, a table keeps all its columns on a terminal', async () => {
   const options = { terminal: { columns: 80 }, program: 'etcdctl' } as const
-  const { stdout, stderr } = await tsctl(['endpoint', 'status', '-w=table'], options)
+  const { stdout, stderr } = await uncolored(['endpoint', 'status', '-w=table'], options)
   expect(cellsOf(stdout)[0]).toHaveLength(16)
   expect(stderr).toBe('')
 })
@@ -106,7 +105,7 @@ test('an unhealthy endpoint is colored on a terminal, and only its name is escap
 
 describe('TSCTL_STATUS_COLUMNS', () => {
   const status = (version: string, ...flags: string[]) =>
-    tsctl(['endpoint', 'status', ...flags], {
+    uncolored(['endpoint', 'status', ...flags], {
       env: { TSCTL_STATUS_COLUMNS: version },
       program: 'etcdctl',
     })

@@ -1,12 +1,12 @@
 // Tests `get --default`, which replaces a missing key but no failure.
 import { expect, test } from 'vitest'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
 test('prints the value if there is one, else the text, and fails if it cannot read', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const tsctl = (line: string) => liveTsctl(() => server)(...line.split(' '))
-  for (const line of ['put /a/json {"a":1}', 'put /a/empty ']) await tsctl(line)
+  const tsctl = createTsctl({ server })
+  for (const line of ['put /a/json {"a":1}', "put /a/empty ''"]) await tsctl(line)
   for (const [args, result] of [
     ['/a/json', /^0 \| {"a":1}$/],
     ['/a/empty', /^0$/],
@@ -19,7 +19,9 @@ test('prints the value if there is one, else the text, and fails if it cannot re
     ['/a --exit-code', /^128 /],
     ['/a --rev 99', /^1 \| Error/],
   ])
-    expect(await tsctl(`get --default grün ${args}`), args).toMatch(result)
+    expect(await tsctl.summary(`get --default grün ${args}`), args).toMatch(result)
   for (const line of ['user add root:pw', 'user add ann:pw', 'auth enable']) await tsctl(line)
-  expect(await tsctl('get /a --default x --user ann:pw')).toMatch(/^1 \| Error.*permission denied/)
+  expect(await tsctl.summary('get /a --default x --user ann:pw')).toMatch(
+    /^1 \| Error.*permission denied/,
+  )
 })

@@ -1,30 +1,24 @@
 // These tests cover the flags of `get` that exist for scripts: --exit-code and --raw.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { formatNames } from '../../../../src/cli/output/format-traits.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const binary = Buffer.from([...Array.from({ length: 256 }, (_, byte) => byte), 0x0a, 0x0a])
 
-let server: EmbeddedServer
+const server = suiteServer({ storage: 'disk' })
 const folder = suiteDir()
 
-const tsctl = (line: string, { env, ...options }: RunOptions = {}) =>
-  run(line.replace('FOLDER', folder).split(' '), {
-    ...options,
-    env: { ETCDCTL_ENDPOINTS: server.endpoint, ...env },
-    connection: 'real',
-  })
+const tsctl = createTsctl({ server, placeholders: { FOLDER: folder } })
 
 beforeAll(async () => {
-  server = await startEmbedded()
   await tsctl('put a/binary', { stdin: binary }) // revision 2
   await run(['put', 'a/empty', '', '--endpoints', server.endpoint], { connection: 'real' })
   await tsctl('snapshot save FOLDER/saved.db')
   await tsctl('put a/later 1') // revision 4
 })
-afterAll(() => server?.[Symbol.asyncDispose]())
 
 describe('get --exit-code', () => {
   test.each([
@@ -79,13 +73,16 @@ describe('get --raw', () => {
     ' --from FOLDER/saved.db',
     ' --snapshot FOLDER/saved.db',
   ])('prints the exact bytes with `%s`', async (flags) => {
-    expect(await tsctl(`get a/binary --raw${flags}`)).toMatchObject({ code: 0, stdout: binary })
+    expect(await tsctl(`get a/binary --raw${flags}`)).toMatchObject({
+      code: 0,
+      stdoutBytes: binary,
+    })
   })
 
   test.each(formatNames)('ignores ETCDCTL_WRITE_OUT=%s and ETCDCTL_HEX', async (format) => {
     const env = { ETCDCTL_WRITE_OUT: format, ETCDCTL_HEX: 'true', ETCDCTL_COLUMNS: 'key' }
     const result = await tsctl('get a/binary --raw --stream', { env })
-    expect(result).toMatchObject({ code: 0, stdout: binary, stderr: '' })
+    expect(result).toMatchObject({ code: 0, stdoutBytes: binary, stderr: '' })
   })
 
   test('distinguishes an empty value from a missing key', async () => {

@@ -5,18 +5,14 @@ import {
   RangeResponse,
   RangeStreamResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { skipWhen } from '../../../support/runner/skipping.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { isEtcdSince } from '../../../support/servers/etcd-version.js'
 import { startFakeServer } from '../../../support/servers/fake-server.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 
-async function tsctl(endpoint: string, line: string, options: RunOptions = {}) {
-  const args = [...line.split(' '), `--endpoints=${endpoint}`, '--command-timeout=60s']
-  const { code, stdout, stderr } = await run(args, { connection: 'real', ...options })
-  return { code, stdout: `${stdout}`, stderr }
-}
+const tsctl = createTsctl()
 
 const sorted = 'get k --prefix --sort-by CREATE --stream --columns key'
 
@@ -58,7 +54,7 @@ test.each(faults)(
   'a stream that %s is not used for a result that fits in one message',
   async (_name, chunks) => {
     await using server = await startServer(chunks)
-    const result = await tsctl(server.endpoint, sorted)
+    const result = await tsctl(sorted, { server })
     expect(result).toEqual({ code: 0, stdout: 'k1\nk2\nk3\n', stderr: '' })
   },
 )
@@ -67,7 +63,7 @@ test.each(faults)(
   'a stream that %s fails if the result is too large for one message',
   async (_name, chunks) => {
     await using server = await startServer(chunks, 1000)
-    const result = await tsctl(server.endpoint, `${sorted} --max-recv-bytes 2500`)
+    const result = await tsctl(`${sorted} --max-recv-bytes 2500`, { server })
     expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/of order/) })
   },
 )
@@ -78,22 +74,24 @@ test.each([
 ])('keys with equal values in the chunks %j exit with %i', async (chunks, code) => {
   await using server = await startServer(chunks, 1000)
   const line = `${sorted.replace('CREATE', 'VALUE')} --max-recv-bytes 2500`
-  expect((await tsctl(server.endpoint, line)).code).toBe(code)
+  expect((await tsctl(line, { server })).code).toBe(code)
 })
 
 test('under the name etcdctl, the stream is printed as it arrives', async () => {
   await using server = await startServer([[1], [3]])
   const options = { program: 'etcdctl' } as const
   const line = 'get k --prefix --sort-by CREATE --stream'
-  expect((await tsctl(server.endpoint, line, options)).stdout).toBe('k1\n\0\nk3\n\0\n')
+  expect((await tsctl(line, { server, ...options })).stdout).toBe('k1\n\0\nk3\n\0\n')
   // etcdctl lacks --columns, so that line is checked.
-  expect((await tsctl(server.endpoint, sorted, options)).stdout).toBe('k1\nk2\nk3\n')
+  expect((await tsctl(sorted, { server, ...options })).stdout).toBe('k1\nk2\nk3\n')
 })
 
 /** Stores 30 keys, which each of the words sorts into another order. */
 async function storeKeys(endpoint: string): Promise<void> {
   for (let index = 0; index < 40; index++)
-    await tsctl(endpoint, `put k${(index * 7) % 30} ${String((index * 11) % 40).repeat(100)}`)
+    await tsctl(`put k${(index * 7) % 30} ${String((index * 11) % 40).repeat(100)}`, {
+      server: endpoint,
+    })
 }
 
 const variants = ['CREATE', 'MODIFY', 'VERSION', 'VALUE', 'VALUE --keys-only', 'VALUE -w json']
@@ -102,9 +100,9 @@ async function expectSameAsOneRequest(endpoint: string, flags: string): Promise<
   await storeKeys(endpoint)
   for (const variant of variants) {
     const line = `get k --prefix --sort-by ${variant}`
-    const whole = await tsctl(endpoint, line)
+    const whole = await tsctl(line, { server: endpoint })
     expect(whole.stdout.length).toBeGreaterThan(100)
-    expect(await tsctl(endpoint, `${line} ${flags}`), variant).toEqual(whole)
+    expect(await tsctl(`${line} ${flags}`, { server: endpoint }), variant).toEqual(whole)
   }
 }
 
@@ -112,13 +110,13 @@ test('the bundled server streams a sorted result that is too large for one messa
   await using server = await startEmbedded({ storage: 'memory' })
   await expectSameAsOneRequest(server.endpoint, '--stream --max-recv-bytes 5000')
   const keysOnly = 'get k --prefix --sort-by VALUE --keys-only --stream --max-recv-bytes 1000'
-  expect((await tsctl(server.endpoint, keysOnly)).code).toBe(0)
+  expect((await tsctl(keysOnly, { server })).code).toBe(0)
 })
 
 test('a stream of only keys is checked by its values, and prints none', async () => {
   await using server = await startServer([[1], [2], [3]], 1000)
   const line = 'get k --prefix --sort-by VALUE --keys-only --stream --max-recv-bytes 500'
-  expect(await tsctl(server.endpoint, line)).toEqual({
+  expect(await tsctl(line, { server })).toEqual({
     code: 0,
     stdout: 'k1\n\nk2\n\nk3\n\n',
     stderr: '',

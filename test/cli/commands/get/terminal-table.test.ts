@@ -1,19 +1,14 @@
 // Tests what `get -w table` changes on a terminal, and that a pipe does not get it.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type RunOptions, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { beforeAll, expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const onTerminal = { terminal: { columns: 80 }, env: { NO_COLOR: '1' } }
 
-async function tsctl(line: string, options: RunOptions = {}) {
-  const args = [...line.split(' '), '--endpoints', server.endpoint]
-  const { stdout, stderr } = await run(args, { connection: 'real', ...options })
-  return { stdout: `${stdout}`, stderr }
-}
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const values = {
     '/n/a': '9',
     '/n/b': '100',
@@ -25,7 +20,6 @@ beforeAll(async () => {
   }
   for (const [key, value] of Object.entries(values)) await tsctl(`put ${key} ${value}`)
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 test('--keys-only leaves out the column of values only on a terminal', async () => {
   const line = 'get /n/a --keys-only -w table'
@@ -40,7 +34,7 @@ test('numbers in the order of their bytes get a hint that sorts them', async () 
   expect(stdout).toMatch(/100.*9/s)
   const fields = /`--sort-by (\S+)` compares numbers/.exec(stderr)?.[1]
   const sorted = await tsctl(`get /n/ ${line} ${fields}`, onTerminal)
-  expect(sorted).toEqual({ stdout: expect.stringMatching(/9.*100/s), stderr: '' })
+  expect(sorted).toEqual({ code: 0, stdout: expect.stringMatching(/9.*100/s), stderr: '' })
   expect((await tsctl(`get /d/ ${line} value`, onTerminal)).stderr).toContain('compares durations')
   expect((await tsctl(`get /t/ ${line} value`, onTerminal)).stderr).toBe('')
   expect((await tsctl(`get /none/ ${line} value`, onTerminal)).stderr).toBe('')

@@ -4,30 +4,22 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { storedPairs } from '../../../support/clients/stored-pairs.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { anyCharacter } from '../../../support/values/generated-text.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 beforeEach(() => etcd.deletePrefix({ from: '' }))
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 async function writeTempFile(name: string, content: string | Buffer): Promise<string> {
   const file = path.join(dir, name)
@@ -36,10 +28,9 @@ async function writeTempFile(name: string, content: string | Buffer): Promise<st
 }
 
 async function runExport(...args: string[]): Promise<Buffer> {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout } = await run(['export', ...args], { env, connection: 'real' })
+  const { code, stdoutBytes } = await tsctl('export', args)
   expect(code).toBe(0)
-  return stdout
+  return stdoutBytes
 }
 
 const allKeys = (prefix?: string) => storedPairs(etcd, prefix)
@@ -60,11 +51,11 @@ test('arbitrary keys and values survive export and import byte for byte', async 
         const before = await allKeys()
         const file = await writeTempFile('all', await runExport('--format', format))
         await etcd.deletePrefix({ from: '' })
-        expect(await tsctl('import', file)).toMatch(
+        expect(await tsctl.summary('import', file)).toMatch(
           before.length === 0 ? /nothing to change/ : /^0 /,
         )
         expect(await allKeys()).toEqual(before)
-        expect(await tsctl('import', file)).toMatch(/^0 \| nothing to change/)
+        expect(await tsctl.summary('import', file)).toMatch(/^0 \| nothing to change/)
       },
     ),
     { numRuns: repetitions({ always: 5, all: 15 }), seed: 1 },
@@ -74,7 +65,7 @@ test('arbitrary keys and values survive export and import byte for byte', async 
 test('--to-prefix imports under another prefix, and --prune deletes only below it', async () => {
   for (const key of ['app/a', 'app/b', 'application', 'new/z']) await etcd.put(key, key)
   const file = await writeTempFile('app', await runExport('app'))
-  expect(await tsctl('import', file, '--to-prefix', 'new', '--prune', '--yes')).toBe(
+  expect(await tsctl.summary('import', file, '--to-prefix', 'new', '--prune', '--yes')).toBe(
     '0 | 2 written, 1 deleted',
   )
   expect(await allKeys('new')).toEqual(['new/a=app/a', 'new/b=app/b'])
@@ -117,18 +108,17 @@ describe('import accepts', () => {
     ['a line with numbers', 'f.jsonl', '{"key":7,"value":1.10}\n', ['7=1.10']],
     ['a large number', 'd.json', '{"id":12345678901234567890}', ['id=12345678901234567890']],
   ])('%s', async (_what, name, content, expected) => {
-    expect(await tsctl('import', await writeTempFile(name, content))).toMatch(/^0 /)
+    expect(await tsctl.summary('import', await writeTempFile(name, content))).toMatch(/^0 /)
     expect(await allKeys()).toEqual(expected)
   })
 
   test.each(['json', 'jsonl'])('the output of `get -w %s`', async (format) => {
     await etcd.put('a', Buffer.of(0, 255))
     await etcd.put('b', '1')
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const args = ['get', '', '--prefix', '-w', format]
-    const { stdout } = await run(args, { env, connection: 'real' })
+    const { stdout } = await tsctl(args)
     await etcd.deletePrefix({ from: '' })
-    expect(await tsctl('import', await writeTempFile('get', stdout))).toMatch(/^0 /)
+    expect(await tsctl.summary('import', await writeTempFile('get', stdout))).toMatch(/^0 /)
     expect(await allKeys()).toEqual(['a=\0\xff', 'b=1'])
   })
 })
@@ -176,10 +166,10 @@ describe('import fails and changes nothing, given', () => {
     await etcd.put('app/z', 'old')
     const encoding = what === 'an old code page' ? 'latin1' : 'utf8'
     const file = await writeTempFile('broken', Buffer.from(content, encoding))
-    const prune = await tsctl('import', file, '--to-prefix', 'app', '--prune', '--yes')
+    const prune = await tsctl.summary('import', file, '--to-prefix', 'app', '--prune', '--yes')
     expect(prune).toMatch(/^[1-9]/)
     expect(await allKeys()).toEqual(['app/a=old', 'app/z=old'])
-    const output = what === 'the error of a command' ? prune : await tsctl('import', file)
+    const output = what === 'the error of a command' ? prune : await tsctl.summary('import', file)
     expect(output).toMatch(/^[1-9]/)
     expect(output).toMatch(expectedError)
     expect(await allKeys()).toEqual(['app/a=old', 'app/z=old'])
@@ -190,7 +180,7 @@ describe('import fails and changes nothing, given', () => {
       'large.json',
       JSON.stringify({ a: '1', big: 'x'.repeat(2_000_000) }),
     )
-    expect(await tsctl('import', file)).toMatch(
+    expect(await tsctl.summary('import', file)).toMatch(
       /^1 \| Error: nothing written: big has 2000003 bytes/,
     )
     expect(await allKeys()).toEqual([])
@@ -214,7 +204,7 @@ describe('a YAML name that looks like the name of a key', () => {
 
   async function prune(text: string, ...flags: string[]) {
     const file = await writeTempFile('lookalike.yaml', text)
-    return tsctl('import', file, '--to-prefix', '/app', '--prune', '--yes', ...flags)
+    return tsctl.summary('import', file, '--to-prefix', '/app', '--prune', '--yes', ...flags)
   }
 
   test.each([
@@ -243,7 +233,7 @@ describe('a YAML name that looks like the name of a key', () => {
   ])('--prune keeps the real key beside %s with %j', async (name, text, key) => {
     await etcd.put(`/app/${key}`, '80')
     const file = await writeTempFile(name, text)
-    const result = await tsctl('import', file, '--to-prefix', '/app', '--prune', '--yes')
+    const result = await tsctl.summary('import', file, '--to-prefix', '/app', '--prune', '--yes')
     expect([result, await allKeys()]).toEqual([expect.stringMatching(/^1 /), [`/app/${key}=80`]])
   })
 
@@ -269,13 +259,8 @@ describe('a YAML name that looks like the name of a key', () => {
 
 describe('a YAML block without spaces after its colons', () => {
   async function importYaml(text: string, ...flags: string[]) {
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const argv = ['import', '-', '--to-prefix', '/app', '--prune', '--yes', '--strict=all']
-    const { code, stderr } = await run([...argv, ...flags], {
-      env,
-      connection: 'real',
-      stdin: text,
-    })
+    const { code, stderr } = await tsctl(argv, ...flags, { stdin: text })
     return { code, stderr }
   }
 
@@ -311,7 +296,7 @@ describe('a YAML block without spaces after its colons', () => {
 test('--prune refuses to replace keys with copies that repeat the prefix', async () => {
   await etcd.put('/shop/mode', 'live')
   const file = await writeTempFile('repeated.yaml', 'shop:\n  mode: test\n')
-  expect(await tsctl('import', file, '--to-prefix', '/shop/', '--prune', '--yes')).toMatch(
+  expect(await tsctl.summary('import', file, '--to-prefix', '/shop/', '--prune', '--yes')).toMatch(
     /^1 .*would replace \/shop\/mode with \/shop\/shop\/mode/,
   )
   expect(await allKeys()).toEqual(['/shop/mode=live'])

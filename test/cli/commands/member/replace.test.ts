@@ -10,7 +10,8 @@ import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { lastLine, type Run, run } from '../../../support/cli/run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
+import { createTsctl, type TsctlResult } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { skippingClock } from '../../../support/clocks/skipping-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
@@ -50,12 +51,8 @@ for (const program of programs) {
 async function replaceDeadMember(program: Program) {
   cluster = await startProcessCluster({ programs: [program, program, program], flags })
   const [first, second, third] = cluster.members
-  const tsctl = (...args: string[]) =>
-    run(args, {
-      env: { ETCDCTL_ENDPOINTS: `${third?.endpoint},${first?.endpoint}` },
-      connection: 'real',
-    })
-  const conflict = await tsctl('member', 'replace', 'm3', `--peer-urls=${second?.peerUrl}`)
+  const tsctl = createTsctl({ server: `${third?.endpoint},${first?.endpoint}` })
+  const conflict = await tsctl('member replace m3', `--peer-urls=${second?.peerUrl}`)
   expect([conflict.code, lastLine(conflict)]).toEqual([
     1,
     `Error: nothing was changed: ${second?.peerUrl} is the peer URL of m2`,
@@ -64,9 +61,12 @@ async function replaceDeadMember(program: Program) {
   // The killed member may have been the leader.
   await waitForLeader(cluster.members)
   const [port] = await freePorts(1)
-  const { code, stdout, stderr } = await tsctl(
-    ...['member', 'replace', 'm3', `--peer-urls=http://127.0.0.1:${port}`],
-  )
+  const { code, stdout, stderr } = await tsctl([
+    'member',
+    'replace',
+    'm3',
+    `--peer-urls=http://127.0.0.1:${port}`,
+  ])
   expect([code, `${stdout}${code === 0 ? '' : stderr}`]).toEqual([
     0,
     expect.stringMatching(/removed from.*added as learner/s),
@@ -83,10 +83,10 @@ async function replaceDeadMember(program: Program) {
     })
   }
   // The learner has this peer URL now, and must not be replaced in turn.
-  const byUrl = await tsctl('member', 'replace', `http://127.0.0.1:${port}`)
-  expect([byUrl.code, `${byUrl.stdout}`]).toEqual([0, ''])
-  const repeated = await tsctl('member', 'replace', 'm3')
-  expect([repeated.code, repeated.stdout.toString()]).toEqual([0, ''])
+  const byUrl = await tsctl('member replace', `http://127.0.0.1:${port}`)
+  expect([byUrl.code, byUrl.stdout]).toEqual([0, ''])
+  const repeated = await tsctl('member replace m3')
+  expect([repeated.code, repeated.stdout]).toEqual([0, ''])
   expect(repeated.stderr).toContain(`--name m3 --initial-cluster-state existing`)
   expect(lastLine(repeated)).toContain(promote.slice(promote.indexOf('member promote')))
   const server = program === 'etcd' ? 'etcd' : `${programCommand()} server`
@@ -100,7 +100,7 @@ async function replaceDeadMember(program: Program) {
     const promoted = await run(promote.split(' '), { connection: 'real' })
     return promoted.code === 0 || undefined
   })
-  const { stdout: list } = await tsctl('member', 'list', '-w', 'csv', '--columns', 'name,isLearner')
+  const { stdout: list } = await tsctl('member list -w csv --columns name,isLearner')
   expect(`${list}`.split('\n').sort().slice(1, 4)).toEqual([
     '"m1",false',
     '"m2",false',
@@ -112,23 +112,22 @@ test('--data-dir empties only the stopped directory of the named member', needsE
   cluster = await startProcessCluster({ programs: ['etcd', 'etcd', 'etcd'], flags })
   const [first, , third] = cluster.members
   if (first === undefined || third === undefined) throw new Error('the cluster lacks members')
-  const tsctl = (...args: string[]) =>
-    run([...args, '--endpoints', first.endpoint], { connection: 'real' })
-  const replace = (name: string) => tsctl('member', 'replace', name, '--data-dir', third.dataDir)
-  const before = `${(await tsctl('member', 'list')).stdout}`
+  const tsctl = createTsctl({ server: first })
+  const replace = (name: string) => tsctl('member replace', name, '--data-dir', third.dataDir)
+  const before = (await tsctl('member list')).stdout
 
   expect(lastLine(await replace('m3'))).toContain('in use')
   await third.stop('SIGKILL')
   await waitForLeader(cluster.members)
   expect(lastLine(await replace('m2'))).toContain('is the data directory of m3')
-  expect(`${(await tsctl('member', 'list')).stdout}`).toBe(before)
+  expect((await tsctl('member list')).stdout).toBe(before)
   expect(await readdir(third.dataDir)).toEqual(['member'])
 
   // An earlier run may have ended after the removal.
   const [id = ''] = /^\w+(?=, started, m3)/m.exec(before) ?? []
-  expect((await tsctl('member', 'remove', id)).code).toBe(0)
+  expect((await tsctl('member remove', id)).code).toBe(0)
   const result = await replace(id)
-  expect([result.code, `${result.stdout}`]).toEqual([0, expect.stringContaining('as learner')])
+  expect([result.code, result.stdout]).toEqual([0, expect.stringContaining('as learner')])
   const kept = await readdir(third.dataDir)
   expect(await readdir(`${third.dataDir}/${kept.at(-1)}/snap`)).toContain('db')
   expect(existsSync(`${third.dataDir}/member/snap/db`)).toBe(false)
@@ -138,12 +137,12 @@ test('--data-dir empties only the stopped directory of the named member', needsE
   expect(await readdir(third.dataDir)).toEqual(kept)
 
   // The new member has no name until it starts, so only the directory still has it.
-  const learnerIdIn = ({ stdout }: Run) => /(\w+) added as learner/.exec(`${stdout}`)?.[1] ?? ''
+  const learnerIdIn = ({ stdout }: TsctlResult) => /(\w+) added as learner/.exec(stdout)?.[1] ?? ''
   const named = await replace(learnerIdIn(result))
   expect(named.shown).toMatch(/ETCD_NAME="m3".*--name m3 /s)
-  const unnamed = await tsctl('member', 'replace', learnerIdIn(named))
+  const unnamed = await tsctl('member replace', learnerIdIn(named))
   expect(unnamed.shown).toMatch(/ETCD_NAME="\$\{MEMBER_NAME:\?\}"/)
-  for (const { stderr } of [unnamed, await tsctl('member', 'replace', id)]) {
+  for (const { stderr } of [unnamed, await tsctl('member replace', id)]) {
     const script = `echo ${/^ {2}etcd (.*)$/m.exec(stderr)?.[1]}`
     const expand = (env: NodeJS.ProcessEnv) =>
       `${spawnSync('/bin/sh', ['-c', script], { env }).stdout}`

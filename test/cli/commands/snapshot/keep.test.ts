@@ -9,7 +9,6 @@ import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type DeepPartial, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import {
   type ConnectionStub,
   failing,
@@ -17,6 +16,7 @@ import {
   type RunOptions,
   run,
 } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -94,12 +94,14 @@ test('prints what it saves and removes, and leaves a folder with such a name alo
 
 test("names the cluster's revision after a deletion was compacted", async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const tsctl = liveTsctl(() => server)
-  await tsctl('put', 'k', 'v')
-  await tsctl('del', 'k')
-  await tsctl('snapshot', 'save', dir, '--keep', '1')
-  await tsctl('compaction', '3', '--physical')
-  expect(await tsctl('snapshot', 'save', dir, '--keep', '1')).toMatch(/^0 .*-r3\.db\nRemoved .*db$/)
+  const tsctl = createTsctl({ server })
+  await tsctl('put k v')
+  await tsctl('del k')
+  await tsctl('snapshot save', dir, '--keep', '1')
+  await tsctl('compaction 3 --physical')
+  expect(await tsctl.summary('snapshot save', dir, '--keep', '1')).toMatch(
+    /^0 .*-r3\.db\nRemoved .*db$/,
+  )
 })
 
 test.each(['with', 'without'])('picks a healthy member among several, %s --keep', async (kind) => {

@@ -8,7 +8,8 @@ import { type Files, systemFiles } from '../../../../src/platform/files/files.js
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -37,18 +38,13 @@ beforeEach(async () => {
 })
 afterEach(stopCluster)
 
-const tsctl = (args: readonly string[], options: RunOptions = {}) =>
-  run([`--endpoints=${server.endpoint}`, ...args], {
-    connection: 'real',
-    files: systemFiles,
-    ...options,
-  })
+const tsctl = createTsctl(() => ({ server }))
 
 /** Returns the exit code, the events and standard error as one line. */
 async function watch(args: readonly string[], options?: RunOptions): Promise<string> {
   const line = ['watch', '--initial', '--state', state, '-w=jsonl', ...args]
   const { code, stdout, stderr } = await tsctl(line, options)
-  const rows = `${stdout}`.split('\n').flatMap((text) => (text === '' ? [] : JSON.parse(text)))
+  const rows = stdout.split('\n').flatMap((text) => (text === '' ? [] : JSON.parse(text)))
   const events = rows.map(({ event, key }) => `${event === 'DELETE' ? '-' : ''}${key}`)
   return [code, ...events, stderr].join(' ').trim()
 }
@@ -59,8 +55,8 @@ async function failInFirstBatch(args: readonly string[]): Promise<void> {
 }
 
 async function compact(): Promise<void> {
-  const { header } = JSON.parse(`${(await tsctl(['get', 'k', '-w=json'])).stdout}`)
-  expect((await tsctl(['compaction', `${header.revision}`])).code).toBe(0)
+  const { header } = JSON.parse((await tsctl('get k -w=json')).stdout)
+  expect((await tsctl('compaction', `${header.revision}`)).code).toBe(0)
 }
 
 const prefix = ['a/', '--prefix']
@@ -89,7 +85,7 @@ test.each([
   await failInFirstBatch(args)
   await etcd.put('a/1', 'corrected')
   const line = ['watch', ...args, '--initial', '--state', state, '--count=1', '--columns=value']
-  expect(`${(await tsctl(line)).stdout}`).toBe('corrected\n')
+  expect((await tsctl(line)).stdout).toBe('corrected\n')
 })
 
 test('the next run omits the values that came and went between the runs', async () => {
@@ -99,7 +95,7 @@ test('the next run omits the values that came and went between the runs', async 
   await etcd.put('a/4', 'wrong')
   await etcd.put('a/4', 'corrected')
   const line = ['watch', ...prefix, '--initial', '--state', state, '--count=3', '--columns=value']
-  expect(`${(await tsctl(line)).stdout}`).toBe('1\n1\ncorrected\n')
+  expect((await tsctl(line)).stdout).toBe('1\n1\ncorrected\n')
 })
 
 test('a corrected value does not hide the deletion of another key', async () => {
@@ -125,7 +121,7 @@ test('a deletion before the newer listing has its own revision and the previous 
   await etcd.delete('a/1')
   await etcd.put('b', '1')
   const line = ['watch', ...prefix, '--initial', '--state', state, '--count=1', '--prev-kv']
-  const { Events } = JSON.parse(`${(await tsctl([...line, '-w=json'])).stdout}`)
+  const { Events } = JSON.parse((await tsctl(line, '-w=json')).stdout)
   expect(Events).toMatchObject([{ kv: { mod_revision: 4 }, prev_kv: { value: btoa('1') } }])
 })
 
@@ -199,7 +195,7 @@ test('the lowest key is neither skipped nor repeated once it was handled', async
 test('a newer key after the first batch is no restore if the lowest key exists', async () => {
   await etcd.put('\0', '1')
   for (let group = 0; group < 8; group++)
-    await tsctl(['txn', ...Array.from({ length: 125 }, (_, at) => `--then=put b/${group}/${at} 1`)])
+    await tsctl('txn', ...Array.from({ length: 125 }, (_, at) => `--then=put b/${group}/${at} 1`))
   await etcd.put('z', '1')
   await failInFirstBatch(allKeys)
   expect(await watch([...allKeys, '--count=1'])).toBe('0 \0')
@@ -265,7 +261,7 @@ test('the next run notices a restore by the newest key of the batch', async () =
   // The revision of the listing can still be read, but not that of the lost put.
   await compact()
   // A directory that was copied back has the same ID, so only the keys show the restore.
-  const [, id] = /"ClusterID" : (\d+)/.exec(`${(await tsctl(['get', 'k', '-w=fields'])).stdout}`)
+  const [, id] = /"ClusterID" : (\d+)/.exec((await tsctl('get k -w=fields')).stdout)
   const stored = JSON.parse(await readFile(origin, 'utf8'))
   await writeFile(origin, JSON.stringify({ ...stored, clusterId: hexId(id) }))
   expect(await watch(prefix)).toMatch(/^5 .*or replaced: it no longer has the event of revision 3/s)

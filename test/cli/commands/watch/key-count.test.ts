@@ -3,7 +3,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -11,7 +11,7 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/servers/emb
 let server: EmbeddedServer
 let state = ''
 let origin = ''
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl(() => ({ server }))
 
 beforeEach(async () => {
   const dir = testDir()
@@ -25,13 +25,15 @@ afterEach(() => server[Symbol.asyncDispose]())
 /** Each line is one transaction, such as `put a 1 + del b`. */
 async function apply(...lines: string[]): Promise<void> {
   for (const line of lines)
-    expect(await tsctl('txn', ...line.split(' + ').map((it) => `--then=${it}`))).toMatch(/^0/)
+    expect(await tsctl.summary('txn', ...line.split(' + ').map((it) => `--then=${it}`))).toMatch(
+      /^0/,
+    )
 }
 
 async function compactAfter(...lines: string[]): Promise<void> {
   await apply(...lines, 'put other 1')
-  const revision = (await tsctl('put', 'other', '2', '--columns=revision')).slice('0 | '.length)
-  expect(await tsctl('compaction', revision)).toMatch(/^0/)
+  const revision = (await tsctl.summary('put other 2 --columns=revision')).slice('0 | '.length)
+  expect(await tsctl.summary('compaction', revision)).toMatch(/^0/)
 }
 
 const start = (endpoint: string, ...flags: string[]) =>

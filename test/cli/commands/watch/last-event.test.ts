@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
@@ -77,14 +78,13 @@ async function check(start: StartServer, { before, after, ...expected }: Case): 
   const originFile = dir.file('.state.tsctl-origin')
   async function watchHistory(history: string, ...flags: string[]) {
     await using server = await start()
-    const tsctl = (...args: string[]) =>
-      run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })
-    for (const line of history.split(', ')) expect((await tsctl(...line.split(' '))).code).toBe(0)
+    const tsctl = createTsctl({ server })
+    for (const line of history.split(', ')) expect((await tsctl(line)).code).toBe(0)
     if (existsSync(originFile)) {
-      const { stdout } = await tsctl('get', 'a', '-w', 'fields')
-      await removeCounters(hexId(/"ClusterID" : (\d+)/.exec(`${stdout}`)?.[1] ?? ''))
+      const { stdout } = await tsctl('get a -w fields')
+      await removeCounters(hexId(/"ClusterID" : (\d+)/.exec(stdout)?.[1] ?? ''))
     }
-    return await tsctl('watch', 'a', 'z', '--state', state, ...flags)
+    return await tsctl('watch a z --state', state, ...flags)
   }
   /** Leaves the fields that earlier releases have written, without counters that show anything. */
   async function removeCounters(clusterId: string): Promise<void> {
@@ -138,13 +138,12 @@ describe('the bundled server', () => {
   test('a run without events keeps the record, and a compacted one is not checked', async () => {
     await using dir = temporaryDir()
     await using server = await startBundled()
-    const tsctl = (...args: string[]) =>
-      run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })
+    const tsctl = createTsctl({ server })
     const watch = (count: number) =>
-      tsctl('watch', 'a', '--initial', '--state', dir.file('state'), `--count=${count}`)
+      tsctl('watch a --initial --state', dir.file('state'), `--count=${count}`)
     for (const key of ['a', 'b', 'c']) await tsctl('put', key, '1')
     await watch(1)
-    await tsctl('compaction', '3')
+    await tsctl('compaction 3')
     expect((await watch(0)).shown).toBe('')
     const origin = JSON.parse(await readFile(dir.file('.state.tsctl-origin'), 'utf8'))
     expect(origin.lastEvent).toEqual({

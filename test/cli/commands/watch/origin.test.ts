@@ -1,32 +1,30 @@
 // Tests what `watch --state` checks before it resumes: the file, its keys and its cluster.
 import { existsSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
 import { startOfListing } from '../../../../src/connection/watch/live/watch-checkpoint.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { freePorts } from '../../../support/network/free-ports.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-const tsctl = liveTsctl(() => server)
+const server = suiteServer()
+const tsctl = createTsctl({ server })
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   for (const key of ['a/1', 'a/2', 'a/3', 'b/1']) await tsctl('put', key, 'v')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** Handles one event, and returns the exit code, the key and standard error. */
 async function watchOnce(prefix: string, state: string, files = systemFiles): Promise<string> {
   const args = ['watch', prefix, '--prefix', '--initial', '--count', '1', '--state', state]
-  const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(args, { env, files, connection: 'real' })
-  return `${code} ${`${stdout}`.split('\n')[1] ?? ''} ${stderr}`.trim()
+  const { code, stdout, stderr } = await tsctl(args, { files })
+  return `${code} ${stdout.split('\n')[1] ?? ''} ${stderr}`.trim()
 }
 
 /** Leaves the state of a watch of `a/` that has handled revision 2. */
@@ -74,7 +72,7 @@ test('without --initial, a listing that was saved for another cluster fails', as
   const saved = await readFile(files.state, 'utf8')
   expect(saved).toContain('/')
   await files.changeCluster()
-  expect(await tsctl('watch', 'a/', '--prefix', '--count=1', '--state', files.state)).toMatch(
+  expect(await tsctl.summary('watch a/ --prefix --count=1 --state', files.state)).toMatch(
     /^5 .*restored or replaced/s,
   )
   expect(await readFile(files.state, 'utf8')).toBe(saved)
@@ -85,9 +83,8 @@ test('without an origin, a listing at a revision that no longer exists fails', a
   const state = files.file('state')
   await writeFile(state, `999/0/${btoa('a/2')}\n`)
   const args = ['watch', 'a/', '--prefix', '--count=1', '--state', state]
-  const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
-  expect([code, `${stdout}`, stderr]).toEqual([5, '', expect.stringContaining('999')])
+  const { code, stdout, stderr } = await tsctl(args)
+  expect([code, stdout, stderr]).toEqual([5, '', expect.stringContaining('999')])
 })
 
 test.each<[string, (state: string) => Promise<void>, string]>([
@@ -150,12 +147,12 @@ test('a timeout without a server exits with 2, which a restored cluster does not
 test('a resumed watch of keys that the user may not read exits with 1', async () => {
   await using files = temporaryDir()
   await using secured = await startEmbedded({ storage: 'memory' })
-  const onSecured = liveTsctl(() => secured)
+  const onSecured = createTsctl({ server: secured })
   const setUp = ['user add root:r', 'user grant-role root root', 'user add u:p', 'role add a']
   const grants = ['role grant-permission a read a/ --prefix', 'user grant-role u a', 'auth enable']
-  for (const line of [...setUp, ...grants]) await onSecured(...line.split(' '))
+  for (const line of [...setUp, ...grants]) await onSecured(line)
   await writeFile(files.file('state'), '1\n')
-  expect(await onSecured('watch', 'a/', 'c', '--state', files.file('state'), '--user=u:p')).toMatch(
+  expect(await onSecured.summary('watch a/ c --state', files.file('state'), '--user=u:p')).toMatch(
     /^1 .*permission denied$/s,
   )
 })

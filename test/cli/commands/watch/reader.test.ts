@@ -4,7 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ReaderCheck } from '../../../../src/cli/commands/watch/reader.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -12,13 +13,12 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/servers/emb
 let server: EmbeddedServer
 const dir = suiteDir()
 
-const tsctl = (args: readonly string[], options: RunOptions = {}) =>
-  run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real', ...options })
+const tsctl = createTsctl(() => ({ server }))
 
 const withoutReader = { onReaderGone: (listener: () => void) => listener() }
 
 const watch = (args: string, stdin = '') =>
-  tsctl(['watch', ...args.split(' ').map((it) => it.replace('DIR', dir))], {
+  tsctl('watch', ...args.split(' ').map((it) => it.replace('DIR', dir)), {
     ...withoutReader,
     stdin,
   })
@@ -26,8 +26,8 @@ const watch = (args: string, stdin = '') =>
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   for (const state of ['new', 'running', 'done'])
-    await tsctl(['put', '/app/job', JSON.stringify({ state })])
-  await tsctl(['compaction', '4'])
+    await tsctl('put /app/job', JSON.stringify({ state }))
+  await tsctl('compaction 4')
   await writeFile(`${dir}/compacted`, '1\n')
   await writeFile(`${dir}/current`, '4\n')
 })

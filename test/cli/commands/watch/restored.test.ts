@@ -5,7 +5,7 @@ import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -16,24 +16,19 @@ beforeAll(async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const { endpoint } = server
   // The log shows a restore only if the snapshot has more revisions than a start has entries.
-  for (let count = 0; count < 10; count++) await tsctl(endpoint, 'put', 'w/a', 'old')
-  await tsctl(endpoint, 'put', 'w/b', 'same')
-  await tsctl(endpoint, 'snapshot', 'save', path.join(dir, 'backup.db'))
-  for (const value of ['1', '2', '3']) await tsctl(endpoint, 'put', 'w/a', value)
+  for (let count = 0; count < 10; count++) await tsctl.ok('put w/a old', { server: endpoint })
+  await tsctl.ok('put w/b same', { server: endpoint })
+  await tsctl.ok('snapshot save', path.join(dir, 'backup.db'), { server: endpoint })
+  for (const value of ['1', '2', '3']) await tsctl.ok('put w/a', value, { server: endpoint })
   expect(await runWatch(endpoint, 'before', '2')).toEqual(['w/a=3', 'w/b=same'])
   state = await readFile(path.join(dir, 'before'), 'utf8')
 })
 
-async function tsctl(endpoint: string, ...args: string[]): Promise<string> {
-  const env = { ETCDCTL_ENDPOINTS: endpoint }
-  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
-  expect(code, stderr.toString()).toBe(0)
-  return stdout.toString()
-}
+const tsctl = createTsctl()
 
 async function runWatch(endpoint: string, file: string, count: string): Promise<string[]> {
   const args = ['--prefix', '--initial', '--state', path.join(dir, file), '--count', count]
-  const output = await tsctl(endpoint, 'watch', 'w/', ...args, '--only=put', '-w=jsonl')
+  const output = await tsctl.ok('watch w/', ...args, '--only=put', '-w=jsonl', { server: endpoint })
   const lines = output.trimEnd().split('\n')
   return lines.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`)
 }
@@ -44,7 +39,7 @@ const bumpFlags = ['--bump-revision', '1000000000', '--mark-compacted']
 async function restoreSnapshot(name: string, flags: readonly string[]): Promise<string> {
   const dataDir = path.join(dir, name)
   const args = ['snapshot', 'restore', path.join(dir, 'backup.db'), '--data-dir', dataDir]
-  await tsctl('', ...args, ...flags)
+  await tsctl.ok(args, ...flags, { server: '' })
   await writeFile(path.join(dir, `${name}.state`), state)
   return dataDir
 }
@@ -52,17 +47,14 @@ async function restoreSnapshot(name: string, flags: readonly string[]): Promise<
 async function runFailing(endpoint: string, name: string): Promise<string> {
   const state = path.join(dir, `${name}.state`)
   const args = ['watch', 'w/', '--prefix', '--initial', '--state', state, '--count=1']
-  const { code, stderr } = await run(args, {
-    env: { ETCDCTL_ENDPOINTS: endpoint },
-    connection: 'real',
-  })
+  const { code, stderr } = await tsctl(args, { server: endpoint })
   return `${code} ${stderr}`
 }
 
 async function expectRestoredValues(endpoint: string, name: string): Promise<void> {
   expect(await runFailing(endpoint, name)).toMatch(/^5 .*cannot be reported/s)
   expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/a=old', 'w/b=same'])
-  await tsctl(endpoint, 'put', 'w/a', 'new')
+  await tsctl.ok('put w/a new', { server: endpoint })
   expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=new'])
 }
 
@@ -74,7 +66,7 @@ const restoreModes: [string, readonly string[]][] = [
 /** The first server has had a random peer URL, and so another ID than a restored one can get. */
 async function giveOriginTheIdOf(endpoint: string): Promise<void> {
   const [, id = ''] =
-    /"ClusterID" : (\d+)/.exec(await tsctl(endpoint, 'get', 'k', '-w', 'fields')) ?? []
+    /"ClusterID" : (\d+)/.exec(await tsctl.ok('get k -w fields', { server: endpoint })) ?? []
   const file = path.join(dir, '.before.tsctl-origin')
   const origin = JSON.parse(await readFile(file, 'utf8'))
   await writeFile(file, JSON.stringify({ ...origin, clusterId: hexId(id), raftTerm: '0' }))
@@ -86,7 +78,7 @@ async function expectRestoreNoticed(endpoint: string, name: string): Promise<voi
     path.join(dir, '.before.tsctl-origin'),
     path.join(dir, `.${name}.state.tsctl-origin`),
   )
-  for (const value of ['1', '2', '3', '4']) await tsctl(endpoint, 'put', 'w/c', value)
+  for (const value of ['1', '2', '3', '4']) await tsctl.ok('put w/c', value, { server: endpoint })
   expect(await runFailing(endpoint, name)).toMatch(/^5 .*the cluster was restored or repl/s)
   expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=old'])
   expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/b=same', 'w/c=4'])
@@ -122,11 +114,11 @@ describe('the bundled server', () => {
     await using server = await startEmbedded({ dataDir: await restoreSnapshot('old', bumpFlags) })
     const { endpoint } = server
     const flags = ['--prefix', '--initial', '--state', path.join(dir, 'new'), '--columns=value']
-    await tsctl(endpoint, 'watch', 'w/', ...flags, '--count=2')
-    await tsctl(endpoint, 'put', 'w/a', 'missed')
-    const revision = await tsctl(endpoint, 'put', 'w/a', 'new', '--columns=revision')
-    await tsctl(endpoint, 'compaction', revision.trim())
-    expect(await tsctl(endpoint, 'watch', 'w/', ...flags, '--count=1')).toBe('new\n')
+    await tsctl.ok('watch w/', ...flags, '--count=2', { server: endpoint })
+    await tsctl.ok('put w/a missed', { server: endpoint })
+    const revision = await tsctl.ok('put w/a new --columns=revision', { server: endpoint })
+    await tsctl.ok('compaction', revision.trim(), { server: endpoint })
+    expect(await tsctl.ok('watch w/', ...flags, '--count=1', { server: endpoint })).toBe('new\n')
   })
 
   test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {

@@ -2,29 +2,22 @@
 // earlier run ended (--state), and exiting by itself (--count, --timeout).
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
 import type { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd({ endpoints: server.endpoint, timeout: '60s' }))
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 /**
  * Writes repeatedly until the command exits, because the test cannot know when the watch has
@@ -88,7 +81,7 @@ function expectWithoutGap(revisions: readonly number[]): void {
 test('--initial lists the existing keys first and misses no later change', async () => {
   await etcd.put('a/1', 'x')
   await etcd.put('a/2', 'x')
-  const watching = tsctl('watch', 'a/', '--prefix', '--initial', '--count', '20', '-w', 'jsonl')
+  const watching = tsctl.summary('watch a/ --prefix --initial --count 20 -w jsonl')
   const seen = parseRows(await whileRunning(watching, (value) => etcd.put('a/1', value)))
   expect(seen.slice(0, 2).map(({ key }) => key)).toEqual(['a/1', 'a/2'])
   // Of the two initial keys, a/1 was changed last.
@@ -101,14 +94,14 @@ test('--state resumes after the last handled change', async () => {
   await etcd.put('s', 'before')
   const seen: Row[] = []
   for (let run = 0; run < 3; run++) {
-    const watching = tsctl(...args)
+    const watching = tsctl.summary(args)
     seen.push(...parseRows(await whileRunning(watching, (value) => etcd.put('s', value))))
   }
   expectWithoutGap(seen.map(({ modRevision }) => modRevision))
 })
 
 test('--only filters events, and --timeout fails only if --count is not reached', async () => {
-  const watching = tsctl('watch', 'o', '--only', 'delete', '--count', '1')
+  const watching = tsctl.summary('watch o --only delete --count 1')
   const seen = whileRunning(watching, async (value) => {
     await etcd.put('o', value)
     await etcd.delete('o')
@@ -125,9 +118,9 @@ test.each([['--count', '1'], ['--timeout', '60s'], []])(
   'a watch that the server cancels fails, with the flags %s %s',
   async (...endFlags) => {
     for (const value of ['1', '2', '3']) await etcd.put('gone', value)
-    const { header } = JSON.parse((await tsctl('get', 'gone', '-w', 'json')).slice('0 | '.length))
+    const { header } = JSON.parse((await tsctl.summary('get gone -w json')).slice('0 | '.length))
     await tsctl('compaction', String(header.revision))
-    expect(await tsctl('watch', 'gone', '--rev', '1', ...endFlags)).toBe(
+    expect(await tsctl.summary('watch gone --rev 1', ...endFlags)).toBe(
       '5 | Error: watch is canceled by the server',
     )
   },
@@ -138,7 +131,7 @@ test('--initial loses no change between the listing and the watch', async () => 
   for (let i = 0; i < 40; i++) await etcd.put(key(i), 'before')
   const args = ['watch', 'i/', '--prefix', '--initial', '--count', '160', '-w', 'jsonl']
   const store = new Map<string, string>()
-  const watching = tsctl(...args)
+  const watching = tsctl.summary(args)
   const seen = parseRows(
     await whileRunning(watching, (value) =>
       Number(value) % 3 === 0
@@ -151,7 +144,7 @@ test('--initial loses no change between the listing and the watch', async () => 
     else store.set(one, value)
   }
   const revision = seen.at(-1)?.modRevision ?? 0
-  const now = await tsctl('get', 'i/', '--prefix', '--rev', String(revision), '-w', 'jsonl')
+  const now = await tsctl.summary('get i/ --prefix --rev', String(revision), '-w', 'jsonl')
   expect(Object.fromEntries(store)).toEqual(
     Object.fromEntries(parseRows(now).map(({ key: one, value }) => [one, value])),
   )
@@ -161,12 +154,12 @@ describe('--initial with --count and --state', () => {
   const keys = ['l/a', 'l/b', 'l/c', 'l/d', 'l/e']
   const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
     const args = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
-    return parseRows(await tsctl(...args)).map(({ key, value }) => `${key}=${value}`)
+    return parseRows(await tsctl.summary(args)).map(({ key, value }) => `${key}=${value}`)
   }
   const countTwo = ['--count', '2']
   const compact = async (): Promise<void> => {
-    const { header } = JSON.parse((await tsctl('get', 'l/a', '-w', 'json')).slice('0 | '.length))
-    expect(await tsctl('compaction', String(header.revision))).toMatch(/^0 /)
+    const { header } = JSON.parse((await tsctl.summary('get l/a -w json')).slice('0 | '.length))
+    expect(await tsctl.summary('compaction', String(header.revision))).toMatch(/^0 /)
   }
   beforeEach(async () => {
     await etcd.deletePrefix('l/')
@@ -204,7 +197,7 @@ describe('--initial with --count and --state', () => {
     await etcd.put('l/b', '2')
     await compact()
     expect(
-      await tsctl('watch', 'l/', '--prefix', '--initial', '--state', state, '--count', '1'),
+      await tsctl.summary('watch l/ --prefix --initial --state', state, '--count', '1'),
     ).toMatch(/^5 .*keys that were deleted in the meantime cannot be reported$/s)
   })
 
@@ -221,9 +214,9 @@ describe('--initial with --count and --state', () => {
   test('finishes a listing of a single key and then continues with changes', async () => {
     const state = path.join(dir, 'single')
     const args = ['watch', 'l/a', '--initial', '--state', state, '--count', '1', '-w', 'jsonl']
-    expect(parseRows(await tsctl(...args))).toMatchObject([{ value: '1' }])
+    expect(parseRows(await tsctl.summary(args))).toMatchObject([{ value: '1' }])
     await etcd.put('l/a', '2')
-    expect(parseRows(await tsctl(...args))).toMatchObject([{ value: '2' }])
+    expect(parseRows(await tsctl.summary(args))).toMatchObject([{ value: '2' }])
   })
 })
 
@@ -235,9 +228,9 @@ test('--count can end a run between the keys of one transaction without losing a
   await etcd.put('t/f', '1')
   const args = ['watch', 't/', '--prefix', '--state', state, '--count', '2', '-w', 'jsonl']
   const seen = [
-    parseRows(await tsctl(...args)),
-    parseRows(await tsctl(...args)),
-    parseRows(await tsctl(...args)),
+    parseRows(await tsctl.summary(args)),
+    parseRows(await tsctl.summary(args)),
+    parseRows(await tsctl.summary(args)),
   ]
   expect(seen.flat().map(({ key }) => key)).toEqual([...all, 't/f'])
 })
@@ -248,23 +241,21 @@ test('--only put saves its last put, and a later deletion is no restore', async 
   await etcd.put('p/a', '1')
   await etcd.delete('p/a')
   const args = ['watch', 'p/', '--prefix', '--state', state, '--count=1', '-w', 'jsonl']
-  const [put] = parseRows(await tsctl(...args, '--only=put'))
+  const [put] = parseRows(await tsctl.summary(args, '--only=put'))
   expect(await readFile(state, 'utf8')).toBe(`${put.modRevision}\n`)
-  expect(parseRows(await tsctl(...args))).toMatchObject([{ key: 'p/a', event: 'DELETE' }])
+  expect(parseRows(await tsctl.summary(args))).toMatchObject([{ key: 'p/a', event: 'DELETE' }])
 })
 
 const previousFlags = [[['--prev-kv']], [['--diff']], [[]]]
 
 test.each(previousFlags)('--only put %j receives the deletions, to resume', async (flags) => {
   await etcd.put('f/a', 'old')
-  const { stdout } = await run(['del', 'f/a', '-w=json', `--endpoints=${server.endpoint}`], {
-    connection: 'real',
-  })
+  const { stdout } = await tsctl('del f/a -w=json')
   await etcd.put('f/b', 'new')
   const received: string[] = []
   const isLast = ({ events }: WatchResponse): boolean =>
     received.push(...events.map(({ kv }) => `${kv?.key}`)) > 0
-  const from = `--rev=${JSON.parse(`${stdout}`).header.revision}`
+  const from = `--rev=${JSON.parse(stdout).header.revision}`
   await watchUntil(isLast, 'f/', '--prefix', '--only=put', from, ...flags)
   expect(received[0]).toBe('f/a')
 })
@@ -280,7 +271,7 @@ test('--only put advances while keys are only deleted, and so survives a compact
   expect(await readFile(state, 'utf8')).toBe(`${start + 3}\n`)
   await tsctl('compaction', `${start + 2}`)
   await etcd.put('q/new', '1')
-  expect(await tsctl('watch', ...args, '--count=1')).toContain('q/new')
+  expect(await tsctl.summary('watch', ...args, '--count=1')).toContain('q/new')
 })
 
 describe('the command of a watch reads from stdin', () => {
@@ -292,7 +283,7 @@ describe('the command of a watch reads from stdin', () => {
     const file = path.join(dir, what)
     await etcd.deletePrefix('e/')
     await etcd.put('e/1', '1')
-    const [first] = parseRows(await tsctl('get', 'e/1', '-w', 'jsonl'))
+    const [first] = parseRows(await tsctl.summary('get e/1 -w jsonl'))
     await etcd.put('e/2', '2\n')
     const args = [
       ...format,
@@ -304,7 +295,7 @@ describe('the command of a watch reads from stdin', () => {
       ...command,
     ]
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, FILE: file, PATH: process.env.PATH ?? '' }
-    expect((await run(args, { env, connection: 'real' })).code).toBe(0)
+    expect((await tsctl(args, { env })).code).toBe(0)
     const lines = (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '')
     expect(lines.map((line) => JSON.parse(line).value)).toEqual(expected)
   })

@@ -4,7 +4,7 @@ import { connect } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../../src/sdk/test-server/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -120,10 +120,10 @@ const afterOutage: [string, number, string][] = [
 ]
 
 async function runAfterOutage(server: { endpoint: string }, line: string) {
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const { proxy, command, expire } = await start(server, line)
   proxy.refuse()
-  for (const write of ['put k 1', 'del k', 'put other 1']) await tsctl(...write.split(' '))
+  for (const write of ['put k 1', 'del k', 'put other 1']) await tsctl(write)
   expire()
   proxy.resume()
   return [await command.code, command.stdout()]
@@ -143,26 +143,25 @@ describeWithEtcd('etcd', () => {
 
 test('a watch is not kept waiting by a compaction that follows an outage', async () => {
   await using server = await startBundled()
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const { proxy, command, expire } = await start(server, 'watch k')
   expire(limitMs / 2)
   proxy.refuse()
   proxy.resume()
-  await tsctl('put', 'k', '1')
+  await tsctl('put k 1')
   await command.waitForOutput(/PUT/)
   for (const write of ['put other 1', 'put other 2', 'put other 3', 'compaction 5'])
-    await tsctl(...write.split(' '))
+    await tsctl(write)
   expire(limitMs / 2)
   expect(await command.code).toBe(0)
 })
 
 test('`watch --initial` lists a change that was compacted during the outage', async () => {
   await using server = await startBundled()
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const { proxy, command, expire } = await start(server, 'watch k --initial')
   proxy.refuse()
-  for (const write of ['put k 1', 'put other 1', 'put other 2', 'compaction 4'])
-    await tsctl(...write.split(' '))
+  for (const write of ['put k 1', 'put other 1', 'put other 2', 'compaction 4']) await tsctl(write)
   expire()
   proxy.resume()
   expect([await command.code, command.stdout()]).toEqual([0, 'PUT\nk\n1\n'])

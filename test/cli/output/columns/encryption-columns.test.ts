@@ -2,10 +2,11 @@
 // them would report every key as unencrypted.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { lastLine, type RunOptions, run } from '../../../support/cli/run.js'
+import { beforeAll, expect, test } from 'vitest'
+import { lastLine } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { encryptValue } from '../../../support/values/kubernetes-encryption.js'
 import { encodeDataObject } from '../../../support/values/kubernetes-objects.js'
 
@@ -21,16 +22,11 @@ const values = {
   '/gone/a': encrypted('/gone/a', 'aescbc', 'key1'),
 }
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
-const tsctl = (line: string, options?: RunOptions) =>
-  run(['--endpoints', server.endpoint, ...line.split(' ').map((it) => it.replace('DIR', dir))], {
-    connection: 'real',
-    ...options,
-  })
+const tsctl = createTsctl({ server, placeholders: { DIR: dir } })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   for (const [key, stdin] of Object.entries(values)) await tsctl(`put ${key}`, { stdin })
   await tsctl('del /gone/a')
   await tsctl('snapshot save DIR/snapshot.db')
@@ -42,7 +38,6 @@ beforeAll(async () => {
   }
   await writeFile(path.join(dir, 'enc.json'), JSON.stringify(config))
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const columns = '--columns key,encryption,encryptionKey'
 const rows = ['/s/a\taescbc\tkey1\n', '/s/b\taesgcm\tkey2\n', '/s/c\t\t\n']
@@ -71,7 +66,7 @@ test.each([
   ['del /s/ --prefix --where encryptionKey=key1 --dry-run --columns key', '/s/a\n'],
 ])('%s', async (line, expected) => {
   const { code, stdout, stderr } = await tsctl(line)
-  expect([code, `${stdout}`], stderr).toEqual([0, expected])
+  expect([code, stdout], stderr).toEqual([0, expected])
 })
 
 test('a search prints no warning if all values are encrypted, or none', async () => {
@@ -90,7 +85,7 @@ test.each([
 ])('%s prints the fields only if they are named', async (line) => {
   for (const format of ['jsonl', 'csv', 'table']) {
     const { code, stdout } = await tsctl(`${line} -w ${format}`)
-    expect([code, `${stdout}`]).toEqual([0, expect.not.stringMatching(/encryption/i)])
+    expect([code, stdout]).toEqual([0, expect.not.stringMatching(/encryption/i)])
   }
 })
 

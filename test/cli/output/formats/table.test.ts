@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import type { FormatSettings, Result } from '../../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { loadFormat } from '../planned.js'
 import { samples } from '../samples.js'
@@ -226,11 +226,11 @@ test('escapes keys and values that would break the table', async () => {
 
 test('only a table with a width shortens two long values to their difference', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const common = 'x'.repeat(80)
-  for (const end of ['old', 'new']) await tsctl('put', 'k', common + end)
+  for (const end of ['old', 'new']) await tsctl('put k', common + end)
   const changedRow = async (...flags: string[]): Promise<string | undefined> => {
-    const table = await tsctl('history', 'k', '--diff', '-w=table', ...flags)
+    const table = await tsctl.summary('history k --diff -w=table', ...flags)
     return table.split('\n').find((line) => line.includes('new'))
   }
   expect(await changedRow()).toContain(`${common}new`)

@@ -1,18 +1,18 @@
 // Tests the operators <, <=, > and >= of --where in the commands that read, wait and delete.
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-const summarize = liveTsctl(() => server)
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
+const tsctl = createTsctl({ server })
 const where = (conditions: readonly string[]) => conditions.flatMap((it) => ['--where', it])
-const tsctl = (line: string, ...conditions: string[]) =>
-  summarize(...line.split(' '), ...where(conditions))
+const select = (line: string, ...conditions: string[]) => tsctl.summary(line, ...where(conditions))
 
 const jobs = {
   '/j/1': '{"state":"done","n":1,"v":"1.10","at":"2026-01-31T00:00:00Z"}',
@@ -21,17 +21,11 @@ const jobs = {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
   const others = { '/n/a': '9', '/n/b': '10\n', '/n/c': 'text', '/n/d': 'x'.repeat(1100) }
   for (const [key, value] of Object.entries({ ...jobs, ...others })) await etcd.put(key, value)
-  await tsctl('put /l/short 1 --ttl 1h')
-  await tsctl('put /l/long 1 --ttl 2d')
-  await tsctl('put /l/none 1')
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
+  await select('put /l/short 1 --ttl 1h')
+  await select('put /l/long 1 --ttl 2d')
+  await select('put /l/none 1')
 })
 
 const getJobs = 'get /j/ --prefix --columns name'
@@ -75,15 +69,15 @@ test.each([
   ['wait /j/ --prefix --deleted', 'value.n>11', ''],
   ['del /l/ --prefix --dry-run', 'ttl<2h', '/l/short'],
 ])('`%s --where %s` prints "%s"', async (line, condition, names) => {
-  expect(await tsctl(line, condition)).toBe(names ? `0 | ${names.replaceAll(' ', '\n')}` : '0')
+  expect(await select(line, condition)).toBe(names ? `0 | ${names.replaceAll(' ', '\n')}` : '0')
 })
 
 test('two comparisons select a range', async () => {
-  expect(await tsctl(getJobs, 'value.n>1', 'value.n<10')).toBe('0 | 2')
+  expect(await select(getJobs, 'value.n>1', 'value.n<10')).toBe('0 | 2')
 })
 
 test('wait times out on a value that does not meet the comparison', async () => {
-  expect(await tsctl('wait /j/1 --timeout 1ms', 'value.n>1')).toMatch(/^7 .*value\.n=1/)
+  expect(await select('wait /j/1 --timeout 1ms', 'value.n>1')).toMatch(/^7 .*value\.n=1/)
 })
 
 test.each([
@@ -130,15 +124,15 @@ test.each([
   const reason = `has ${found} in ${field}, but the condition has a ${kind}`
   const prefix = field === 'lease' ? '/l/' : '/j/'
   for (const line of ['get --columns key', 'del --dry-run', 'wait --deleted --timeout 1ms']) {
-    expect(await tsctl(`${line} ${prefix} --prefix`, condition), line).toMatch(
+    expect(await select(`${line} ${prefix} --prefix`, condition), line).toMatch(
       new RegExp(`^4 \\| Error: .* ${reason};`),
     )
   }
 })
 
 test('a field that no row has gets only the warning of a missing field', async () => {
-  expect(await tsctl(getJobs, 'value.color>1')).toMatch(/^0 \| no value has the field value.color/)
-  expect(await tsctl(getJobs, 'ttl>1')).toBe('0')
+  expect(await select(getJobs, 'value.color>1')).toMatch(/^0 \| no value has the field value.color/)
+  expect(await select(getJobs, 'ttl>1')).toBe('0')
 })
 
 /** A field as JSON, and its position among the numbers or the times if it has one. */

@@ -5,16 +5,15 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
 let server: EmbeddedServer
-const summarize = liveTsctl(() => server)
+const tsctl = createTsctl(() => ({ server }))
 // The default timeout of `status` is too short for a busy machine.
-const tsctl = (line: string) =>
-  summarize(...line.replace(/^status/, 'status --timeout 1m').split(' '))
+const select = (line: string) => tsctl.summary(line.replace(/^status/, 'status --timeout 1m'))
 const start = (line: string) => liveRun(line.split(' '), { ETCDCTL_ENDPOINTS: server.endpoint })
 
 beforeAll(async () => {
@@ -29,7 +28,7 @@ beforeAll(async () => {
     ...['put /du/large/a 0123456789012345678901234567890123456789', 'put /du/many/a 1'],
     'put /du/many/b 1',
   ])
-    expect(await tsctl(line)).toMatch(/^0/)
+    expect(await select(line)).toMatch(/^0/)
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
@@ -75,7 +74,7 @@ test.each([
   [`${jobs} --where value.state="new" --exit-code`, '7'],
   ['wait /jobs/ --prefix --deleted --where value.state=new,failed', '0'],
 ])('%s', async (line, expected) => {
-  expect(await tsctl(line)).toEqual(expected)
+  expect(await select(line)).toEqual(expected)
 })
 
 test.each([
@@ -98,23 +97,23 @@ test.each([
   'member list --exit-code --where name="default"',
   'status --wait 1h --exit-code --where name="default"',
 ])('`%s` is refused, because another reading would give another result', async (line) => {
-  expect(await tsctl(line)).toMatch(/^4 .*Error: no row has the text /s)
+  expect(await select(line)).toMatch(/^4 .*Error: no row has the text /s)
 })
 
 test('a word that a field never has fails `!=` with --strict', async () => {
-  expect(await tsctl('status --where role!=boss --strict')).toMatch(/^1 .*--strict makes this/s)
+  expect(await select('status --where role!=boss --strict')).toMatch(/^1 .*--strict makes this/s)
 })
 
 test('wait without a timeout warns of a key that it cannot judge, and continues', async () => {
-  await tsctl('put /progress pending')
+  await select('put /progress pending')
   const wait = start('wait /progress --timeout 0 --where value>=100')
   await wait.waitForOutput(/cannot be judged: \/progress has text/)
-  await tsctl('put /progress 100')
+  await select('put /progress 100')
   expect(await wait.code).toBe(0)
 })
 
 test('wait continues for a text with a comma that a later value has', async () => {
-  await tsctl('put /members a')
+  await select('put /members a')
   let resolve = (): void => {}
   const isWatching = new Promise<void>((callback) => {
     resolve = callback
@@ -138,7 +137,7 @@ test('wait continues for a text with a comma that a later value has', async () =
     },
   )
   await Promise.race([isWatching, wait.code])
-  await tsctl('put /members a,b')
+  await select('put /members a,b')
   expect([await wait.code, wait.stderr()]).toEqual([0, ''])
 })
 
@@ -156,23 +155,23 @@ test.each([
 })
 
 test('an ID matches in any letter case, and with or without leading zeros', async () => {
-  const id = (await tsctl('member list --where name=default --columns id')).slice('0 | '.length)
+  const id = (await select('member list --where name=default --columns id')).slice('0 | '.length)
   for (const command of ['member list', 'endpoint status', 'status'])
-    expect(await tsctl(`${command} --count-only --where id=00${id.toUpperCase()}`)).toBe('0 | 1')
+    expect(await select(`${command} --count-only --where id=00${id.toUpperCase()}`)).toBe('0 | 1')
 })
 
 test('with --strict, a warning about a condition does not hide another error', async () => {
   const line = `${jobs} --where value.state="running" --where value.stat=x --exit-code --strict`
-  expect(await tsctl(line)).toMatch(/^4 .*Error: no row has the text /s)
+  expect(await select(line)).toMatch(/^4 .*Error: no row has the text /s)
 })
 
 test('a running watch warns after its first events, and ends there with --strict', async () => {
-  for (let index = 0; index < 10; index++) await tsctl(`put /events/${index} {"state":"done"}`)
+  for (let index = 0; index < 10; index++) await select(`put /events/${index} {"state":"done"}`)
   const line = 'watch /events/ --prefix --rev 1 --where value.stat=done'
   const watch = start(line)
   await watch.waitForOutput(/no value has the field value.stat/)
   watch.interrupt()
-  expect(await tsctl(`${line} --strict`)).toMatch(/^1 /)
+  expect(await select(`${line} --strict`)).toMatch(/^1 /)
 })
 
 test('`get --count-only` keeps the count and the refusal of etcdctl where they apply', async () => {
@@ -185,11 +184,11 @@ test('`get --count-only` keeps the count and the refusal of etcdctl where they a
 
 test('long titles are wrapped at their dots, so that a table fits 80 columns', async () => {
   const labels = '"labels":{"app":"shop","tier":"web"},"annotations":{"owner":"ann"}'
-  await tsctl(`put /registry/pods/shop/cart {"metadata":{${labels}}}`)
+  await select(`put /registry/pods/shop/cart {"metadata":{${labels}}}`)
   const fields = ['labels.app', 'labels.tier', 'annotations.owner'].map(
     (it) => `value.metadata.${it}`,
   )
-  const table = await tsctl(
+  const table = await select(
     `get /registry/pods/shop/cart -w table --width 80 --columns key,${fields}`,
   )
   expect(table.replace(/ \| text shortened.*/, '')).toMatchInlineSnapshot(`
@@ -204,26 +203,26 @@ test('long titles are wrapped at their dots, so that a table fits 80 columns', a
 })
 
 test.each(['--exit-code --where', '--require'])('status --wait waits for %s', async (flags) => {
-  const size = (await tsctl('status --columns dbSizeInUse')).slice('0 | '.length)
+  const size = (await select('status --columns dbSizeInUse')).slice('0 | '.length)
   const args = `status --wait 5m --timeout 1m ${flags} dbSizeInUse>${Number(size) + 400_000}`
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const status = liveRun(args.split(' '), env, { isTerminal: true })
   await status.waitForOutput(/waiting for/)
-  await tsctl(`put /large/${flags.length} ${'x'.repeat(500_000)}`)
-  await tsctl('defrag')
+  await select(`put /large/${flags.length} ${'x'.repeat(500_000)}`)
+  await select('defrag')
   expect(await status.code).toBe(0)
 })
 
 test('status names a missing member, and member add names the initial cluster', async () => {
   const condition = '--exit-code --where name=default'
-  expect(await tsctl(`status --wait 1m ${condition} --columns name`)).toBe('0 | default')
-  expect(await tsctl('status --wait 1ms --exit-code --where name=b --columns name')).toBe(
+  expect(await select(`status --wait 1m ${condition} --columns name`)).toBe('0 | default')
+  expect(await select('status --wait 1ms --exit-code --where name=b --columns name')).toBe(
     '7 | Error: no member matches --where after 0.001s',
   )
   const [port] = await freePorts(1)
   const url = `http://[::1]:${port}`
-  const added = await tsctl(`member add b --learner --peer-urls ${url} --columns initialCluster`)
-  const own = (await tsctl('member list --where name=default --columns peerUrls')).slice(4)
+  const added = await select(`member add b --learner --peer-urls ${url} --columns initialCluster`)
+  const own = (await select('member list --where name=default --columns peerUrls')).slice(4)
   expect(added.slice(4).split(',').sort()).toEqual([`b=${url}`, `default=${own}`])
-  expect(await tsctl(`member list --where peerUrls=${url} --columns hosts`)).toBe('0 | ::1')
+  expect(await select(`member list --where peerUrls=${url} --columns hosts`)).toBe('0 | ::1')
 })

@@ -1,14 +1,15 @@
 // Tests that a path in the syntax of kubectl or jq gets a message with the path that works.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
+
+const tsctl = createTsctl({ server })
 
 /** Returns the exit code and all output. A usage error is not the last line. */
-async function tsctl(line: string, ...more: string[]): Promise<string> {
-  const args = ['--endpoints', server.endpoint, ...line.split(' '), ...more]
-  const { code, stdout, stderr } = await run(args, { connection: 'real' })
+async function resultOf(line: string, ...more: string[]): Promise<string> {
+  const { code, stdout, stderr } = await tsctl(line, more)
   return `${code} | ${stdout}${stderr}`.trim()
 }
 
@@ -27,10 +28,9 @@ const values = {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  for (const [key, value] of Object.entries(values)) await tsctl('put', key, JSON.stringify(value))
+  for (const [key, value] of Object.entries(values))
+    await resultOf('put', key, JSON.stringify(value))
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const suggestedPath = (output: string): string | undefined =>
   /(?:but one has|try|write) (?:\w+ or )?'?(value[^\s;']*)/.exec(output)?.[1]
@@ -63,13 +63,13 @@ describe.each([
     ['--columns', `key,Title:${typed}`],
     ['--where', `${typed}=good`],
   ])('%s names the path', async (flag, argument) => {
-    const output = await tsctl('get /app', flag, argument)
+    const output = await resultOf('get /app', flag, argument)
     expect(suggestedPath(output)).toBe(expected)
     expect(output).toContain(rule)
   })
 
   test('that path works', async () => {
-    expect(await tsctl('get /app --strict --columns', expected)).toBe('0 | good')
+    expect(await resultOf('get /app --strict --columns', expected)).toBe('0 | good')
   })
 })
 
@@ -91,7 +91,7 @@ test.each([
   ['get /mixed/ --prefix --columns value.stat', 'but one has "state"; names must match exactly'],
   ['get /mixed/ --prefix --columns value.size', 'value.size; names must match exactly'],
 ])('%s', async (line, expected) => {
-  expect(await tsctl(line)).toContain(expected)
+  expect(await resultOf(line)).toContain(expected)
 })
 
 test.each([
@@ -107,12 +107,12 @@ test.each([
   ['/mixed/', 'value.color', '0'],
 ])('a strict count of %s with %s exits with %s', async (prefix, field, code) => {
   const line = `get ${prefix} --prefix --where ${field}=a --count-only --strict=all`
-  expect((await tsctl(line)).split(' ')[0]).toBe(code)
+  expect((await resultOf(line)).split(' ')[0]).toBe(code)
 })
 
 test.each([
   ['value.pods.image', /^4 .*a list needs an index/],
   ['value.pods.color', /^0 /],
 ])('--expect-count 0 with %s gives %s', async (field, expected) => {
-  expect(await tsctl(`get /app --where ${field}=a --expect-count 0`)).toMatch(expected)
+  expect(await resultOf(`get /app --where ${field}=a --expect-count 0`)).toMatch(expected)
 })

@@ -3,28 +3,23 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { encodeDataObject } from '../../../support/values/kubernetes-objects.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 let lease = ''
 const folder = suiteDir()
-const summarize = liveTsctl(() => server)
-const tsctl = (line: string, ...more: string[]) => summarize(...line.split(' '), ...more)
-const runWith = (line: string, options: RunOptions) =>
-  run([...line.split(' '), '--endpoints', server.endpoint], { connection: 'real', ...options })
+const tsctl = createTsctl({ server })
 
 // The revisions are 2 to 7.
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  lease = (await tsctl('lease grant 6000 --columns id')).slice('0 | '.length)
+  lease = (await tsctl.summary('lease grant 6000 --columns id')).slice('0 | '.length)
   await tsctl('put /j/1 {"state":"new"}')
   await tsctl('put /j/2 {"state":"done","log":"a\\nb\\\\"} --lease', lease)
   await tsctl('put /j/3 {"state":"done","n":1.50} --lease', lease)
@@ -33,7 +28,6 @@ beforeAll(async () => {
   await tsctl('put /j/1 {"state":"failed"}')
   await tsctl('snapshot save', path.join(folder, 'now.db'))
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const done = '--where value.state=done'
 
@@ -89,12 +83,12 @@ test.each([
   ['lease list --where keys=/j/2,/j/3 --columns grantedTtl', '0 | 6000'],
   ['endpoint status --columns revision', '0 | 7'],
 ])('%s', async (line, expected) => {
-  expect(await tsctl(line)).toBe(expected)
+  expect(await tsctl.summary(line)).toBe(expected)
 })
 
 test.each(['get /j/ --prefix', 'find /j'])('%s requests each lease once for ttl', async (line) => {
   let requestCount = 0
-  const { stdout } = await runWith(`${line} --columns ttl`, {
+  const { stdout } = await tsctl(`${line} --columns ttl`, {
     env: { ETCDCTL_COMMAND_TIMEOUT: '60s' },
     async connection(options, deps) {
       const connection = await connect(options, deps)
@@ -105,7 +99,7 @@ test.each(['get /j/ --prefix', 'find /j'])('%s requests each lease once for ttl'
       return { ...connection, lease: { leaseTimeToLive } }
     },
   })
-  expect([`${stdout}`, requestCount]).toEqual([expect.stringMatching(/^\n(\d{4})\n\1\n$/), 1])
+  expect([stdout, requestCount]).toEqual([expect.stringMatching(/^\n(\d{4})\n\1\n$/), 1])
 })
 
 test.each([
@@ -115,16 +109,16 @@ test.each([
   'find /j --from 5',
   'find /j --from DIR/now.db',
 ])('%s refuses ttl', async (line) => {
-  expect(await tsctl(`${line.replace('DIR', folder)} --columns ttl`)).toMatch(
+  expect(await tsctl.summary(`${line.replace('DIR', folder)} --columns ttl`)).toMatch(
     /^4 \| .*a past state/,
   )
 })
 
 async function expectLeasesWithKeysOnly(endpoint: string): Promise<void> {
-  const tsctl = liveTsctl(() => ({ endpoint }))
-  const id = (await tsctl('lease', 'grant', '6000', '--columns=id')).slice('0 | '.length)
-  await tsctl('put', '/leased', 'secret', '--lease', id)
-  const row = await tsctl('get', '/leased', '--keys-only', '-w', 'csv')
+  const tsctl = createTsctl({ server: endpoint })
+  const id = (await tsctl.summary('lease grant 6000 --columns=id')).slice('0 | '.length)
+  await tsctl('put /leased secret --lease', id)
+  const row = await tsctl.summary('get /leased --keys-only -w csv')
   expect(row).toMatch(new RegExp(`\n"/leased",,\\d+,\\d+,1,"${id}"$`))
 }
 
@@ -140,23 +134,23 @@ describeWithEtcd('a real etcd', () => {
 
 test('the fields of a Kubernetes object need no --decode', async () => {
   const stdin = encodeDataObject('ConfigMap', { name: 'app', data: { 'a.yaml': 'x: 1' } })
-  await runWith('put /k/cm', { stdin })
-  expect(await tsctl('get /k/cm --columns value.kind,value.data.a\\.yaml,value.data')).toBe(
+  await tsctl('put /k/cm', { stdin })
+  expect(await tsctl.summary('get /k/cm --columns value.kind,value.data.a\\.yaml,value.data')).toBe(
     '0 | ConfigMap\tx: 1\t{"a.yaml":"x: 1"}',
   )
 })
 
 test('bytes that are not text are escaped, and compared as they are', async () => {
-  await runWith('put /binary', { stdin: Buffer.from([0xff, 0x5c, 0x22, 0x0a]) })
-  expect(await tsctl('get /binary --columns value')).toBe('0 | \\xff\\\\"\\n')
-  expect(await tsctl('get /binary --columns key --where', 'value=\ufffd\\"\n')).toBe('0')
+  await tsctl('put /binary', { stdin: Buffer.from([0xff, 0x5c, 0x22, 0x0a]) })
+  expect(await tsctl.summary('get /binary --columns value')).toBe('0 | \\xff\\\\"\\n')
+  expect(await tsctl.summary('get /binary --columns key --where', 'value=\ufffd\\"\n')).toBe('0')
 })
 
 test('watch runs its command only for matching events, and resumes after the last', async () => {
   const [state, log] = [path.join(folder, 'state'), path.join(folder, 'log')]
   const command = ['--', '/bin/sh', '-c', `echo $ETCD_WATCH_KEY >> '${log}'`]
   const watch = () =>
-    tsctl(`watch /j/ --prefix --initial ${done} --count 1 --state`, state, ...command)
+    tsctl.summary(`watch /j/ --prefix --initial ${done} --count 1 --state`, state, ...command)
   await watch()
   await watch()
   expect(readFileSync(log, 'utf8')).toBe('"/j/2"\n"/j/3"\n')
@@ -170,24 +164,24 @@ test('each response of watch --time has its own time', async () => {
   const stdout = new PassThrough()
   let text = ''
   stdout.on('data', (chunk) => {
-    if (text === '') void tsctl('put /t/2 new')
+    if (text === '') void tsctl.summary('put /t/2 new')
     text += chunk
   })
-  await runWith(line, { clock, stdout })
+  await tsctl(line, { clock, stdout })
   expect(new Set(text.trim().split('\n')).size).toBe(2)
 })
 
 test('ETCDCTL_WRITE_OUT=table suits writes, and --width fits a table in a pipe', async () => {
   const env = { ETCDCTL_WRITE_OUT: 'table' }
-  const put = await runWith('put /wide', { env, stdin: 'x'.repeat(1200) })
-  expect([put.code, `${put.stdout}`]).toEqual([0, expect.stringContaining('| REVISION |')])
-  const piped = await runWith('get /wide --width 60', { env })
-  const onTerminal = await runWith('get /wide --color never', { env, terminal: { columns: 60 } })
-  expect(`${piped.stdout}`).toBe(`${onTerminal.stdout}`)
-  expect(`${piped.stdout}`.indexOf('\n')).toBe(60)
+  const put = await tsctl('put /wide', { env, stdin: 'x'.repeat(1200) })
+  expect([put.code, put.stdout]).toEqual([0, expect.stringContaining('| REVISION |')])
+  const piped = await tsctl('get /wide --width 60', { env })
+  const onTerminal = await tsctl('get /wide --color never', { env, terminal: { columns: 60 } })
+  expect(piped.stdout).toBe(onTerminal.stdout)
+  expect(piped.stdout.indexOf('\n')).toBe(60)
 })
 
 test.each(['json', 'fields', 'protobuf'])('-w %s refuses --where', async (format) => {
-  const { code, dialled, stderr } = await runWith(`get /j/1 ${done} -w ${format}`, {})
+  const { code, dialled, stderr } = await tsctl(`get /j/1 ${done} -w ${format}`)
   expect([code, dialled, stderr]).toEqual([4, [], expect.stringContaining('--where does not work')])
 })

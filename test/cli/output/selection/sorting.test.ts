@@ -1,28 +1,26 @@
 // Tests --sort-by, --order, --limit and --expect-count where a command has rules of its own.
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { RowSorter } from '../../../../src/cli/output/selection/sort-rows.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { lastLine, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { lastLine } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-const summarize = liveTsctl(() => server)
-const tsctl = async (line: string) => (await summarize(...line.split(' '))).replaceAll('\n', ' ')
+const server = suiteServer()
+const tsctl = createTsctl({ server })
+const oneLine = async (line: string) => (await tsctl.summary(line)).replaceAll('\n', ' ')
 
 // The revisions are 2 to 9. From the oldest to the newest, the keys are d, c, b/2, b/1 and a.
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  const lease = (await tsctl('lease grant 6000 --columns id')).slice('0 | '.length)
-  await tsctl('put /s/d {"n":10,"pad":"-----------------------------"}')
-  await tsctl(`put /s/c {"n":9} --lease ${lease}`)
-  await tsctl('put /s/b/2 {"n":100}')
-  await tsctl('put /s/b/1 {}')
-  await tsctl('put /s/a {"n":-1,"x":1}')
-  await tsctl('put /s/b/1 {}')
-  await tsctl('put /gone/1 {"n":1}')
-  await tsctl('del /gone/1')
+  const lease = (await oneLine('lease grant 6000 --columns id')).slice('0 | '.length)
+  await oneLine('put /s/d {"n":10,"pad":"-----------------------------"}')
+  await oneLine(`put /s/c {"n":9} --lease ${lease}`)
+  await oneLine('put /s/b/2 {"n":100}')
+  await oneLine('put /s/b/1 {}')
+  await oneLine('put /s/a {"n":-1,"x":1}')
+  await oneLine('put /s/b/1 {}')
+  await oneLine('put /gone/1 {"n":1}')
+  await oneLine('del /gone/1')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const get = 'get /s/ --prefix --columns name'
 const find = 'find /s --columns name'
@@ -63,15 +61,15 @@ test.each([
   ['member list --order descend', '4 | Error: --order needs --sort-by FIELD'],
   [`${find} --columns N:value.n --sort-by N`, '4 | Error: unknown column "N"; that is a title'],
 ])('%s', async (line, expected) => {
-  const summary = await tsctl(line)
+  const summary = await oneLine(line)
   expect(/Error|no value/.test(expected) ? summary.slice(0, expected.length) : summary).toBe(
     expected,
   )
 })
 
 test('the words of --sort-by and --limit work in json', async () => {
-  expect(await tsctl('find /s --sort-by size --limit 1 -w json')).toMatch(/^0 .*"\/s\/d"[^/]*$/)
-  expect(await tsctl('du /s --sort-by keys -w json')).toMatch(/^0 \| \[\s*{"name":"b\/"/)
+  expect(await oneLine('find /s --sort-by size --limit 1 -w json')).toMatch(/^0 .*"\/s\/d"[^/]*$/)
+  expect(await oneLine('du /s --sort-by keys -w json')).toMatch(/^0 \| \[\s*{"name":"b\/"/)
 })
 
 test.each([
@@ -82,30 +80,27 @@ test.each([
   'history /s/ --diff',
 ])('`%s` prints the same with and without a limit that cuts nothing', async (line) => {
   const sorted = `${line} --sort-by size --order descend`
-  const expected = await summarize(...`${sorted} --limit 100`.split(' '))
+  const expected = await tsctl.summary(`${sorted} --limit 100`)
   expect(expected).toMatch(/^0 \| ./)
-  expect(await summarize(...sorted.split(' '))).toBe(expected)
+  expect(await tsctl.summary(sorted)).toBe(expected)
 })
 
 test('an unknown field lists the fields and the words', async () => {
-  expect(await tsctl('find /s --sort-by age')).toMatch(
+  expect(await oneLine('find /s --sort-by age')).toMatch(
     /^4 .*use one of: key, .*; --sort-by also takes size, revision, version$/,
   )
 })
 
 test('under the name etcdctl, get sends what etcdctl sends', async () => {
   const etcdctl = (...flags: string[]) =>
-    run(['get', '/s/', '--prefix', '--keys-only', '--endpoints', server.endpoint, ...flags], {
-      connection: 'real',
-      program: 'etcdctl',
-    })
+    tsctl('get /s/ --prefix --keys-only', ...flags, { program: 'etcdctl' })
   expect(lastLine(await etcdctl('--sort-by=size'))).toBe('Error: bad sort target size')
   const { stdout } = await etcdctl('--sort-by=CREATE', '--limit=2')
-  expect(`${stdout}`).toBe('/s/b/2\n\n/s/b/1\n\n')
+  expect(stdout).toBe('/s/b/2\n\n/s/b/1\n\n')
   // A line that is checked as under the name tsctl also gets the result of that name.
   for (const flag of ['--strict', '--exit-code']) {
     const checked = await etcdctl('--sort-by=CREATE', '--limit=2', flag)
-    expect(`${checked.stdout}`).toBe('/s/d\n\n/s/c\n\n')
+    expect(checked.stdout).toBe('/s/d\n\n/s/c\n\n')
   }
 })
 
@@ -120,7 +115,7 @@ test.each([
   ['du /s --count-only --expect-count 4', '0 | 4'],
   [`${find} --where value.n=7 --expect-count 0`, '0'],
 ])('%s', async (line, expected) => {
-  expect(await tsctl(line)).toBe(expected)
+  expect(await oneLine(line)).toBe(expected)
 })
 
 test.each([
@@ -138,7 +133,7 @@ test.each([
   ['status --wait 1m --expect-count 1', 0],
   ['status --wait 0s --expect-count 2', 7],
 ])('%s exits with %i', async (line, code) => {
-  expect((await tsctl(line)).split(' ')[0]).toBe(`${code}`)
+  expect((await oneLine(line)).split(' ')[0]).toBe(`${code}`)
 })
 
 test('a sort holds only the rows of its limit, and refuses more than its memory', () => {
@@ -162,9 +157,9 @@ test.each([
   ['--sort-by size --keys-only --columns value.a', '{"a":1}'],
   ['--sort-by size', '{"a":1}'],
 ])('get %s holds the value "%s"', async (flags, value) => {
-  await tsctl('put /held {"a":1}')
+  await oneLine('put /held {"a":1}')
   const finish = vi.spyOn(RowSorter.prototype, 'finish')
   onTestFinished(() => finish.mockRestore())
-  expect(await tsctl(`get /held --limit 1 ${flags}`)).toMatch(/^0 /)
+  expect(await oneLine(`get /held --limit 1 ${flags}`)).toMatch(/^0 /)
   expect(finish.mock.results[0].value.map((row) => `${row.value}`)).toEqual([value])
 })

@@ -1,33 +1,27 @@
 // Tests `--columns TITLE:FIELD`.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-const summarize = liveTsctl(() => server)
-const tsctl = (line: string, ...more: string[]) => summarize(...line.split(' '), ...more)
-const runWith = (line: string, options: RunOptions = {}) =>
-  run([...line.split(' '), '--endpoints', server.endpoint], { connection: 'real', ...options })
+const server = suiteServer()
+const tsctl = createTsctl({ server })
 
 /** Returns the output for the key `/s/web`. */
 async function print(format: string, columns: string): Promise<string> {
   const args = ['get', '/s/web', '-w', format, '--columns', columns]
-  const { stdout } = await run([...args, '--endpoints', server.endpoint], { connection: 'real' })
-  return String(stdout)
+  const { stdout } = await tsctl(args)
+  return stdout
 }
 
 const longKey = `/long/${'segment/'.repeat(8)}end`
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  const lease = (await tsctl('lease grant 6000 --columns id')).slice('0 | '.length)
+  const lease = (await tsctl.summary('lease grant 6000 --columns id')).slice('0 | '.length)
   await tsctl('put /s/web {"n":3,"a:b":"colon"} --lease', lease)
   await tsctl(`put ${longKey} 1`)
-  await runWith('put /binary', { stdin: Buffer.from([0xff]) })
+  await tsctl('put /binary', { stdin: Buffer.from([0xff]) })
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 describe('formats', () => {
   test.each([
@@ -71,29 +65,31 @@ describe('formats', () => {
     ['jsonl', '0 | {"DataBase64":"/w=="}'],
     ['yaml', '0 | - DataBase64: /w=='],
   ])('%s adds the suffix Base64 to a title', async (format, expected) => {
-    expect(await tsctl('get /binary --columns Data:value -w', format)).toBe(expected)
+    expect(await tsctl.summary('get /binary --columns Data:value -w', format)).toBe(expected)
   })
 
   test('a fitted table narrows a titled key as a key', async () => {
-    const table = await tsctl(`get ${longKey} --columns Path:key -w table --width 30`)
+    const table = await tsctl.summary(`get ${longKey} --columns Path:key -w table --width 30`)
     expect(table).toMatch(/\| ….*segment\/end \|.*text shortened: Path/s)
   })
 
   test('records have the titles', async () => {
     const line = 'get /s/web --columns Path:key,Data:value,Holder:lease -w table --width 32'
-    expect(await tsctl(line)).toMatch(/^0 \| Path +\/s\/web\nData +\{/)
+    expect(await tsctl.summary(line)).toMatch(/^0 \| Path +\/s\/web\nData +\{/)
   })
 
   test.each(['', ' --width 60'])('the table of watch%s has the titles', async (width) => {
     const line = `watch /s/web --rev 1 --count 1 -w table --columns A:key,B:key,N:value.n${width}`
-    expect(await tsctl(line)).toMatch(/\| +A +\| +B +\| +N +\|.*\| \/s\/web +\| \/s\/web +\| 3 /s)
+    expect(await tsctl.summary(line)).toMatch(
+      /\| +A +\| +B +\| +N +\|.*\| \/s\/web +\| \/s\/web +\| 3 /s,
+    )
   })
 
   test.each(['', ' --width 60', ' --width 12'])('colors%s follow the field', async (width) => {
     const line = `watch /s/web --rev 1 --count 1 -w table --color always${width} --columns`
-    const { stdout } = await runWith(`${line} What:event,ERROR:key,constructor:version`)
-    expect(String(stdout)).toContain('\x1b[32mPUT')
-    expect(String(stdout)).not.toContain('\x1b[31m')
+    const { stdout } = await tsctl(`${line} What:event,ERROR:key,constructor:version`)
+    expect(stdout).toContain('\x1b[32mPUT')
+    expect(stdout).not.toContain('\x1b[31m')
   })
 })
 
@@ -107,22 +103,22 @@ describe('commands read the field of a titled column', () => {
     ['member list --columns Learner:isLearner', /^0 \| \{"Learner":false\}$/],
     ['get /s/ --prefix --count-only --columns N:count', /^0 \| \{"N":1\}$/],
   ])('%s', async (line, expected) => {
-    expect(await tsctl(`${line} -w jsonl`)).toMatch(expected)
+    expect(await tsctl.summary(`${line} -w jsonl`)).toMatch(expected)
   })
 
   test.each(['--print-value-only', '--raw'])('%s accepts a titled field', async (flag) => {
-    expect(await tsctl(`get /s/web ${flag} --columns N:value.n`)).toBe('0 | 3')
-    expect(await tsctl(`get /s/web ${flag} --columns value.a:b`)).toBe('0 | colon')
-    expect(await tsctl(`get /s/web ${flag} --columns value:key`)).toMatch(/^128 /)
+    expect(await tsctl.summary(`get /s/web ${flag} --columns N:value.n`)).toBe('0 | 3')
+    expect(await tsctl.summary(`get /s/web ${flag} --columns value.a:b`)).toBe('0 | colon')
+    expect(await tsctl.summary(`get /s/web ${flag} --columns value:key`)).toMatch(/^128 /)
   })
 
   test('ETCDCTL_COLUMNS may have titles', async () => {
     const env = { ETCDCTL_COLUMNS: 'K:key,N:value.n' }
-    expect(String((await runWith('get /s/web -w csv', { env })).stdout)).toBe('K,N\n"/s/web",3\n')
+    expect((await tsctl('get /s/web -w csv', { env })).stdout).toBe('K,N\n"/s/web",3\n')
   })
 
   test('a write prints all columns under their names, but refuses wrong titles', async () => {
-    const grant = (columns: string) => tsctl('lease grant 1000 -w csv --columns', columns)
+    const grant = (columns: string) => tsctl.summary('lease grant 1000 -w csv --columns', columns)
     expect(await grant('Seconds:ttl')).toMatch('0 | id,ttl\n')
     for (const columns of ['A:id,A:ttl', ':ttl,A:']) expect(await grant(columns)).toMatch(/^4 /)
   })
@@ -138,7 +134,9 @@ describe('rules', () => {
     ['version:value.n', '{"version":3}'],
     ['version:value.n,value:version', '{"version":3,"value":1}'],
   ])('--columns %s is accepted', async (columns, expected) => {
-    expect(await tsctl('get /s/web -w jsonl --strict --columns', columns)).toBe(`0 | ${expected}`)
+    expect(await tsctl.summary('get /s/web -w jsonl --strict --columns', columns)).toBe(
+      `0 | ${expected}`,
+    )
   })
 
   test.each([
@@ -151,15 +149,17 @@ describe('rules', () => {
     ['version:value.n,version', 'two columns are named "version"'],
     ['version,VERSION:value.n', 'two columns are named "VERSION"'],
   ])('--columns %s is refused', async (columns, message) => {
-    expect(await tsctl('get /s/web --columns', columns)).toMatch(`4 | Error: ${message}`)
+    expect(await tsctl.summary('get /s/web --columns', columns)).toMatch(`4 | Error: ${message}`)
   })
 
   test('--where takes the field, and not the title', async () => {
-    expect(await tsctl('get /s/web --columns N:value.n --where N=3')).toBe(
+    expect(await tsctl.summary('get /s/web --columns N:value.n --where N=3')).toBe(
       '4 | Error: unknown column "N"; that is a title, and other flags take the field, which is value.n',
     )
-    expect(await tsctl('get /s/web --columns N:value.n --where value.n=3')).toBe('0 | 3')
-    expect(await tsctl('get /s/web --columns version:value.n --where version=1')).toBe('0 | 3')
+    expect(await tsctl.summary('get /s/web --columns N:value.n --where value.n=3')).toBe('0 | 3')
+    expect(await tsctl.summary('get /s/web --columns version:value.n --where version=1')).toBe(
+      '0 | 3',
+    )
   })
 
   test.each([
@@ -169,7 +169,7 @@ describe('rules', () => {
     ['k:key, n:value.n', 'n'],
     ['K:key, version', 'version'],
   ])('a space in --columns %s is refused', async (columns, name) => {
-    expect(await tsctl(`get /s/web --columns ${columns}`)).toMatch(
+    expect(await tsctl.summary(`get /s/web --columns ${columns}`)).toMatch(
       `Error: a space ends the list of --columns before ${name}; remove it`,
     )
   })
@@ -182,6 +182,6 @@ describe('rules', () => {
     'K:key A:key',
     'key, A B:key',
   ])('the arguments after --columns %s are keys', async (rest) => {
-    expect(await tsctl(`get --columns ${rest}`)).toBe('0')
+    expect(await tsctl.summary(`get --columns ${rest}`)).toBe('0')
   })
 })

@@ -3,26 +3,19 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { writtenTimeMs, writtenTimes } from '../../../support/values/written-times.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 
 /** Stores each value under /j/a, /j/b and so on. A value that is no string is stored as JSON. */
 async function store(values: readonly unknown[]): Promise<void> {
@@ -36,7 +29,7 @@ async function store(values: readonly unknown[]): Promise<void> {
 const storeFields = (fields: readonly unknown[]) => store(fields.map((x) => ({ x })))
 
 /** In `line`, `_` stands for a space within an argument. */
-async function tsctl(line: string, options: RunOptions = {}) {
+async function select(line: string, options: RunOptions = {}) {
   const args = line.split(' ').map((it) => it.replaceAll('_', ' '))
   const result = await run([...args, '--endpoints', server.endpoint], {
     connection: 'real',
@@ -56,17 +49,17 @@ test.each([
   [['768Mi', '4GiB', '10 MB', '1T', '5M'], '>10MB', 'a b d'],
 ])('the fields %j and whole values with %s select %s', async (texts, comparison, names) => {
   await storeFields(texts)
-  expect(await tsctl(`${get} --where value.x${comparison}`)).toEqual(silently(names))
+  expect(await select(`${get} --where value.x${comparison}`)).toEqual(silently(names))
   await store(texts.map((text, index) => [text, `${text}\n`, `"${text}"`][index % 3]))
-  expect(await tsctl(`${get} --where value${comparison}`)).toEqual(silently(names))
+  expect(await select(`${get} --where value${comparison}`)).toEqual(silently(names))
 })
 
 test('keys and other columns are read as before', async () => {
   await etcd.deletePrefix({ from: '' })
   for (const name of ['96s', '290s']) await etcd.put(`/j/${name}`, 'x'.repeat(100))
-  expect(await tsctl(`${get} --sort-by name`)).toEqual(silently('290s 96s'))
-  expect(await tsctl(`${get} --where size<1m`)).toEqual(silently('290s 96s'))
-  expect((await tsctl(`${get} --where name>1s`)).code).toBe(4)
+  expect(await select(`${get} --sort-by name`)).toEqual(silently('290s 96s'))
+  expect(await select(`${get} --where size<1m`)).toEqual(silently('290s 96s'))
+  expect((await select(`${get} --where name>1s`)).code).toBe(4)
 })
 
 const hourMs = 3_600_000
@@ -81,8 +74,8 @@ test.each([
   await storeFields(hours.map((it) => new Date(writtenTimeMs + 7 + it * hourMs)))
   const clock = Object.create(systemClock, { wall: { value: () => writtenTimeMs + 7 } })
   const where = `--where value.x${comparison}`
-  expect(await tsctl(`${get} ${where}`, { clock })).toEqual(silently(names))
-  expect(await tsctl(`del /j/ --prefix --dry-run ${where}`, { clock })).toEqual(silently(names))
+  expect(await select(`${get} ${where}`, { clock })).toEqual(silently(names))
+  expect(await select(`del /j/ --prefix --dry-run ${where}`, { clock })).toEqual(silently(names))
 })
 
 test.each([
@@ -95,7 +88,7 @@ test.each([
   ['find /j/ --where modRevision>now-1h', 'holds no time'],
   ['du /j/ --where keys>now-1h', 'holds no time'],
 ])('`%s` is refused', async (line, advice) => {
-  const { code, stderr } = await tsctl(line, { connection: () => expect.unreachable() })
+  const { code, stderr } = await select(line, { connection: () => expect.unreachable() })
   expect(code).toBe(4)
   expect(stderr).toMatch(advice)
 })
@@ -108,7 +101,7 @@ test.each([
   await storeFields(fields)
   const lines = [get, `${get} --expect-count 0`, 'find /j', 'del /j/ --prefix']
   for (const line of [...lines, 'wait /j/ --prefix --deleted --timeout 1ms']) {
-    const { code, stderr } = await tsctl(`${line} --where value.x>${bound}`)
+    const { code, stderr } = await select(`${line} --where value.x>${bound}`)
     expect([line, code, stderr.split('\n').length]).toEqual([line, 4, 2])
     expect(stderr).toContain(line.startsWith('wait') ? 'cannot be judged' : advice)
   }
@@ -130,7 +123,7 @@ test('a watch only warns of a wrong unit', async () => {
   for (let count = 0; count < 9; count++) await etcd.put('/j/a', '{"x":5}')
   for (const x of ['9s', '1.5', '9s']) await etcd.put('/j/b', JSON.stringify({ x }))
   const line = `watch /j/ --prefix --rev ${revision} --count 2 --columns name`
-  const { code, names, stderr } = await tsctl(`${line} --where value.x>1s --strict=all`)
+  const { code, names, stderr } = await select(`${line} --where value.x>1s --strict=all`)
   expect([code, names]).toEqual([0, 'b b'])
   expect(stderr).toMatch(/^\d+ rows cannot be judged.*\n$/)
 })
@@ -138,13 +131,13 @@ test('a watch only warns of a wrong unit', async () => {
 test('a watch counts each event that it cannot compare once', async () => {
   await storeFields([...Array.from({ length: 24 }, (_, index) => (index % 2 ? '5s' : 1)), 9])
   const line = 'watch /j/ --prefix --initial --count 1 --columns name --where value.x>3'
-  expect((await tsctl(line)).stderr).toMatch(/^12 rows cannot be judged.*\n$/)
+  expect((await select(line)).stderr).toMatch(/^12 rows cannot be judged.*\n$/)
 })
 
 test('with --count, five events show a mistyped field before a command runs', async () => {
   await storeFields([1, 2, 3, 4, 5])
   const line = 'watch /j/ --prefix --initial --count 9 --where value.X!=1 --strict'
-  expect(await tsctl(line)).toMatchObject({ code: 1, names: '' })
+  expect(await select(line)).toMatchObject({ code: 1, names: '' })
 })
 
 test.each([
@@ -155,7 +148,7 @@ test.each([
   await storeFields(fields)
   for (const line of [`${get} --expect-count 1`, 'del /j/ --prefix --dry-run --strict=all']) {
     const where = `--where value.x${comparison}`
-    const { code, names, stderr } = await tsctl(`${line} ${where} --allow-unjudged`)
+    const { code, names, stderr } = await select(`${line} ${where} --allow-unjudged`)
     expect([code, names]).toEqual([0, 'a'])
     expect(stderr).toMatch(new RegExp(`^${count} rows cannot .*/j/b, has ${reason}.*\n$`))
     expect(stderr).not.toContain(`${fields[1]} `)
@@ -169,8 +162,8 @@ test('only rows that no other condition excludes are counted, and each once', as
   ])
   const conditions = ['--where value.team=a', '--where value.x<5']
   for (const flags of [conditions, conditions.toReversed()])
-    expect(await tsctl(`${get} ${flags.join(' ')}`)).toEqual(silently('a'))
-  const { stderr } = await tsctl(`${get} --where value.x>0 --where value.x<5`)
+    expect(await select(`${get} ${flags.join(' ')}`)).toEqual(silently('a'))
+  const { stderr } = await select(`${get} --where value.x>0 --where value.x<5`)
   expect(stderr).toMatch(/^Error: 1 row cannot be judged.*\n$/)
 })
 
@@ -180,7 +173,7 @@ test.each([
   [['2026-01-01 12:00:00', '2025-01-01 12:00:00'], 'b a'],
 ])('%j is sorted as %s, without a warning', async (fields, names) => {
   await storeFields(fields)
-  expect(await tsctl(`${get} --sort-by value.x`)).toEqual(silently(names))
+  expect(await select(`${get} --sort-by value.x`)).toEqual(silently(names))
 })
 
 test.each([
@@ -189,7 +182,7 @@ test.each([
   [['2025-01-01 12:00:00', '2026-01-01'], 'b a', 'a time'],
 ])('a sort of %j warns', async (fields, names, kinds) => {
   await storeFields(fields)
-  const result = await tsctl(`${get} --sort-by value.x`)
+  const result = await select(`${get} --sort-by value.x`)
   expect(result).toEqual({ code: 0, names, stderr: expect.stringContaining(kinds) })
 })
 
@@ -205,7 +198,7 @@ test.each([
     { team: 'b', x: '8s', 'a,b': 1 },
     { team: 'a', x: '96s', 'a,b': 2 },
   ])
-  expect(await tsctl(`${line} --columns name`)).toEqual(silently(names))
+  expect(await select(`${line} --columns name`)).toEqual(silently(names))
 })
 
 test.each([
@@ -213,7 +206,7 @@ test.each([
   ['CREATE,key', 'unknown column "CREATE"'],
   ['value.x,-size', 'remove the minus sign'],
 ])('--sort-by %s is refused', async (fields, message) => {
-  const result = await tsctl(`${get} --sort-by ${fields}`)
+  const result = await select(`${get} --sort-by ${fields}`)
   expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining(message) })
 })
 
@@ -236,10 +229,10 @@ test('a field that the source does not record can be printed, but not compared',
     expect([kept.code, `${kept.stdout}`]).toEqual([0, 'a\nb\n'])
   }
   const deleted = 'find /j/b --deleted --columns name'
-  expect(await tsctl(`${deleted} --where deleteTime>2020-01-01`)).toMatchObject({ code: 1 })
-  expect(await tsctl(`${deleted} --where deleteTime= --sort-by deleteTime`)).toEqual(silently('b'))
+  expect(await select(`${deleted} --where deleteTime>2020-01-01`)).toMatchObject({ code: 1 })
+  expect(await select(`${deleted} --where deleteTime= --sort-by deleteTime`)).toEqual(silently('b'))
   // A deletion has the version 0 in every source.
-  expect((await tsctl('history /j/b --where version<1 --columns event')).names).toMatch(/DELETE$/)
+  expect((await select('history /j/b --where version<1 --columns event')).names).toMatch(/DELETE$/)
 })
 
 test.each([
@@ -258,12 +251,12 @@ test.each([
 ])('on %j, a strict %s exits with %i and warns "%s"', async (values, condition, code, warning) => {
   await store(values)
   const stderr = warning ? expect.stringContaining(warning) : ''
-  expect(await tsctl(`${get} --where ${condition}`)).toMatchObject({ code, stderr })
+  expect(await select(`${get} --where ${condition}`)).toMatchObject({ code, stderr })
 })
 
 test('del gets no advice to compare a missing field, which it never selects', async () => {
   await storeFields(['a', undefined])
-  expect(await tsctl('del /j/ --prefix --dry-run --where value.x!=null')).toEqual(silently('a'))
+  expect(await select('del /j/ --prefix --dry-run --where value.x!=null')).toEqual(silently('a'))
 })
 
 test('a number or a time deletes only the values of its own kind', async () => {
@@ -297,14 +290,14 @@ test('a number or a time deletes only the values of its own kind', async () => {
     fc.asyncProperty(fc.array(stored), operator, bound, async (rows, operator, bound) => {
       await storeFields(rows.map(({ field }) => field))
       const where = `--where value.x${operator}${bound.text}`
-      const { code } = await tsctl(`del /j/ --prefix ${where} --allow-unjudged`)
+      const { code } = await select(`del /j/ --prefix ${where} --allow-unjudged`)
       const rankOf = (rank) => rank?.[bound.kind] ?? (bound.at === 0 ? rank?.zero : undefined)
       const kept = rows.flatMap(({ rank }, index) =>
         signs[operator].includes(Math.sign(rankOf(rank) - bound.at))
           ? []
           : String.fromCharCode(97 + index),
       )
-      expect([code, (await tsctl(get)).names]).toEqual([0, kept.join(' ')])
+      expect([code, (await select(get)).names]).toEqual([0, kept.join(' ')])
     }),
     { numRuns: repetitions({ always: 25, all: 1000 }) },
   )

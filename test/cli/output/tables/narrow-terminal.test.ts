@@ -1,10 +1,10 @@
 // Tests commands on a narrow terminal: a table keeps what a flag has asked for, and text wraps.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 
 const shownAt = async (columns: number, line: string): Promise<string> => {
   const args = [
@@ -18,11 +18,6 @@ const shownAt = async (columns: number, line: string): Promise<string> => {
 }
 
 const key = '/a-directory-with-a-long-name/key'
-
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
 
 test.each([
   [`put ${key} new --prev-kv`, 'PREVIOUS'],

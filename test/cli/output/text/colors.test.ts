@@ -1,18 +1,16 @@
 // These tests check that output is colored on a terminal, but not with NO_COLOR, with --color never
 // or when invoked as etcdctl. Color is never the only carrier of information.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   await terminalOutput(['put', '/app/db/host', '1'])
   await terminalOutput(['put', '/app/mode', 'live'])
   await terminalOutput(['put', '/app/mode', 'test'])
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 async function terminalOutput(args: string[], env = {}, program: 'tsctl' | 'etcdctl' = 'tsctl') {
   const fullEnv = { ETCDCTL_ENDPOINTS: server.endpoint, ...env }

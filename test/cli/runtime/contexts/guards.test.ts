@@ -1,23 +1,21 @@
 // Tests that the guard of the default context covers its endpoints, however a command names them.
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import {
   listsAnyEndpoint,
   mentionsAnyEndpoint,
 } from '../../../../src/cli/runtime/contexts/own-endpoints.js'
 import { Etcd } from '../../../../src/sdk/index.js'
-import type { RunOptions } from '../../../support/cli/run.js'
-import {
-  type ContextsFixture,
-  connectOptionsFor,
-  withContexts,
-} from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { connectOptionsFor, withContexts } from '../../../support/cli/with-contexts.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let prod: EmbeddedServer
-let other: EmbeddedServer
-let etcd: Etcd
-let otherEtcd: Etcd
-let contexts: ContextsFixture
+const prod = suiteServer()
+const other = suiteServer()
+const etcd = suiteResource(() => new Etcd(prod.endpoint))
+const otherEtcd = suiteResource(() => new Etcd(other.endpoint))
+const contexts = suiteResource(() => withContexts())
 
 const withEndpoints = (text: string): string =>
   text.replaceAll('PROD', prod.endpoint).replaceAll('OTHER', other.endpoint)
@@ -37,25 +35,15 @@ contexts:
 `),
   )
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  contexts.run(withEndpoints(line).split(' '), { connection: 'real', ...options })
+const tsctl = createTsctl(() => ({
+  env: contexts.env,
+  placeholders: { PROD: prod.endpoint, OTHER: other.endpoint },
+}))
 
-beforeAll(async () => {
-  prod = await startEmbedded({ storage: 'memory' })
-  other = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(prod.endpoint)
-  otherEtcd = new Etcd(other.endpoint)
-  contexts = await withContexts()
-})
 beforeEach(async () => {
   await writeContexts('protect: [/app/]')
   await etcd.put('/app/a', 'v')
   await otherEtcd.put('/app/b', 'v')
-})
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await Promise.all([etcd.close(), otherEtcd.close()])
-  await Promise.all([prod[Symbol.asyncDispose](), other[Symbol.asyncDispose]()])
 })
 
 test.each([
@@ -77,7 +65,7 @@ test('guards ETCDCTL_ENDPOINTS, except for a line of etcdctl', async () => {
   expect((await tsctl('del /app/ --prefix --name a', { env, program: 'etcdctl' })).code).toBe(7)
   expect(await etcd.get('/app/a')).toBe('v')
   const { stdout } = await tsctl('context show --effective', { env })
-  expect(`${stdout}`).toContain('protect: [/app/] (context prod)')
+  expect(stdout).toContain('protect: [/app/] (context prod)')
   expect((await tsctl('del /app/a', { env, program: 'etcdctl' })).code).toBe(0)
   expect(await etcd.get('/app/a')).toBeUndefined()
 })
@@ -125,7 +113,7 @@ test.each(['readOnly: yes', 'protect: "/app/', 'protected: [/app/]'])(
     await writeContexts(guard)
     const { code, stderr } = await tsctl('del /app/a --endpoints PROD')
     expect([code, stderr]).toEqual([7, expect.stringMatching(/config\.yaml:\d+: /)])
-    expect(`${(await tsctl('get /app/a --endpoints PROD')).stdout}`).toBe('/app/a\nv\n')
+    expect((await tsctl('get /app/a --endpoints PROD')).stdout).toBe('/app/a\nv\n')
   },
 )
 
@@ -170,7 +158,7 @@ test('a lease is refused, and revoked, if the user may not read the protected ke
     expect(await tsctl(line)).toMatchObject({ code: 0 })
   const { code, stderr } = await tsctl('put /app/new v --ttl 300 --user w:w')
   expect([code, stderr]).toEqual([7, expect.stringContaining('needs permission to read that key')])
-  expect(`${(await tsctl('lease list --user root:r')).stdout}`).toBe('found 0 leases\n')
+  expect((await tsctl('lease list --user root:r')).stdout).toBe('found 0 leases\n')
 })
 
 test.each([

@@ -1,31 +1,23 @@
 // Tests that a context deletes no key that its owner has tried to protect.
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/index.js'
-import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-let contexts: ContextsFixture
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
+const contexts = suiteResource(() => withContexts())
 
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-  contexts = await withContexts()
-})
 beforeEach(() => writeContext(''))
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 
 /** `lines` start in line 5. */
 const writeContext = (lines: string) =>
   contexts.write(`current: p\ncontexts:\n  p:\n    endpoints: [${server.endpoint}]\n${lines}\n`)
 
-const tsctl = (...args: string[]) => contexts.run(args, { connection: 'real' })
-const set = (...flags: string[]) => tsctl('context', 'set', 'p', ...flags)
+const tsctl = createTsctl(() => ({ env: contexts.env }))
+const set = (...flags: string[]) => tsctl('context set p', ...flags)
 const silent = { code: 0, stderr: '' }
 
 /** Tries to delete each of `keys`, and returns those that remain. */
@@ -119,12 +111,12 @@ test.each([
 ])('a context with `%s` reads, but does not write', async (line, problem) => {
   await writeContext(`    ${line}`)
   await etcd.put('/other', 'old')
-  const { code, stderr } = await tsctl('put', '/other', 'new')
+  const { code, stderr } = await tsctl('put /other new')
   expect([code, stderr]).toEqual([7, expect.stringContaining(`${contexts.file}:5: ${problem}`)])
   expect(await survivors('/data/1')).toEqual(['/data/1'])
-  const read = await tsctl('get', '/other', '--strict')
-  expect([read.code, read.stderr, `${read.stdout}`]).toEqual([0, '', '/other\nold\n'])
-  expect((await tsctl('context', 'show')).stderr).toContain(problem)
+  const read = await tsctl('get /other --strict')
+  expect([read.code, read.stderr, read.stdout]).toEqual([0, '', '/other\nold\n'])
+  expect((await tsctl('context show')).stderr).toContain(problem)
 })
 
 test('--unprotect removes a pattern that an earlier version has saved', async () => {

@@ -3,25 +3,20 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { longTimeoutEnv, type Run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { connected } from '../../../support/clients/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { startWebUiServer } from '../../../support/servers/web-ui-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 let root: Connection
 let contexts: ContextsFixture
 
-function tsctl(line: string, stdin = ''): Promise<Run> {
-  const env = { ...longTimeoutEnv, EDITOR: 'echo edited >' }
-  return contexts.run(line.split(' '), { connection: 'real', env, stdin })
-}
+const tsctl = createTsctl(() => ({ env: { ...contexts.env, EDITOR: 'echo edited >' } }))
 
 async function asRoot(line: string, stdin?: string): Promise<string> {
-  const { code, stdout, stderr } = await tsctl(`${line} --context root`, stdin)
-  expect(code, `${line}: ${stderr}`).toBe(0)
-  return `${stdout}`
+  return tsctl.ok(`${line} --context root`, { stdin })
 }
 
 /** The header has the revision, so this also shows a write that was reverted. */
@@ -29,7 +24,6 @@ const readAll = (): Promise<unknown> => root.kv.range({ key: openEnd, range_end:
 
 // alice may write every key except /app/z and /gone/z, each of which comes last in its plan.
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const context = (user: string): string =>
     `  ${user}:\n    endpoints: [${server.endpoint}]\n    user: ${user}\n    password: secret\n`
   contexts = await withContexts(`current: alice\ncontexts:\n${context('alice')}${context('root')}`)
@@ -60,7 +54,6 @@ afterAll(async () => {
   vi.unstubAllEnvs()
   contexts[Symbol.dispose]()
   await root.close()
-  await server[Symbol.asyncDispose]()
 })
 
 test.each<[line: string, deniedKey: string, stdin?: string]>([
@@ -81,9 +74,9 @@ test.each<[line: string, deniedKey: string, stdin?: string]>([
   ['edit /app/z', '/app/z'],
 ])('`%s` changes nothing, and names %s', async (line, deniedKey, stdin) => {
   const before = await readAll()
-  const { code, stdout, stderr } = await tsctl(line, stdin)
+  const { code, stdout, stderr } = await tsctl(line, { stdin })
   expect(await readAll()).toEqual(before)
-  expect({ code, stdout: `${stdout}`, error: stderr.trimEnd().split('\n').at(-1) }).toEqual({
+  expect({ code, stdout, error: stderr.trimEnd().split('\n').at(-1) }).toEqual({
     code: 1,
     stdout: '',
     error: `Error: nothing written: this user has no write permission for ${deniedKey}`,
@@ -92,7 +85,9 @@ test.each<[line: string, deniedKey: string, stdin?: string]>([
 
 test('`auth import` changes nothing without the role root', async () => {
   const before = await asRoot('auth export')
-  const { code, stderr } = await tsctl('auth import - --yes', before.replaceAll('partial', 'other'))
+  const { code, stderr } = await tsctl('auth import - --yes', {
+    stdin: before.replaceAll('partial', 'other'),
+  })
   expect(await asRoot('auth export')).toBe(before)
   expect(`${code} ${stderr}`).toMatch(/^1 .*permission denied/s)
 })

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../../src/sdk/client/client.js'
-import { run } from '../../../../support/cli/run.js'
+import { createTsctl } from '../../../../support/cli/tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
 import { jsonObject, type ObjectFields } from '../../../../support/values/kubernetes-objects.js'
 
@@ -18,12 +18,11 @@ export function useKubernetesStore() {
     await etcd.close()
     await server[Symbol.asyncDispose]()
   })
-  const tsctl = (...args: string[]) =>
-    run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
+  const tsctl = createTsctl(() => ({ server }))
 
   async function exportManifest(...args: string[]) {
-    const { code, stdout, stderr } = await tsctl('export', '--manifest', ...args)
-    const documents = [parseAllDocuments(`${stdout}`)].flat().map((document) => document.toJS())
+    const { code, stdout, stderr } = await tsctl('export --manifest', ...args)
+    const documents = [parseAllDocuments(stdout)].flat().map((document) => document.toJS())
     const names = documents.map(({ kind, metadata }) => `${kind} ${metadata.name}`)
     return { code, stderr, documents, names }
   }
