@@ -3,19 +3,19 @@ import { expect, test } from 'vitest'
 import { explainForSecondCluster } from '../../../src/cli/advice/second-cluster.js'
 import { formatExplanation } from '../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { longTimeoutEnv, run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 
-const tsctl = async ({ endpoint }: { endpoint: string }, ...args: string[]): Promise<string> =>
-  (await run([...args, '--endpoints', endpoint], { connection: 'real', env: longTimeoutEnv }))
-    .stderr
+const tsctl = createTsctl()
+const stderrOf = async (server: { endpoint: string }, ...args: string[]): Promise<string> =>
+  (await tsctl(args, { server })).stderr
 
 test.each(['copy /a /b --to', 'make-mirror'])(
   '%s: only the full cluster is compacted',
   async (line) => {
     await using source = await startServer()
     await using full = await startServer({ limits: { quotaBytes: 1 } })
-    await tsctl(source, 'put', '/a/k', 'v')
-    const stderr = await tsctl(source, ...line.split(' '), full.endpoint)
+    await stderrOf(source, 'put', '/a/k', 'v')
+    const stderr = await stderrOf(source, ...line.split(' '), full.endpoint)
     expect(stderr).toContain(`tsctl --endpoints ${full.endpoint} defrag --cluster --compact`)
     expect(stderr).not.toContain(source.endpoint)
   },
@@ -28,11 +28,13 @@ test.each([
 ])('%s names the cluster that requires a user', async (line, flag) => {
   await using open = await startServer()
   await using locked = await startServer({ auth: { rootPassword: 'pw' } })
-  await tsctl(open, 'put', '/a/k', 'v')
-  const stderr = await tsctl(open, ...line.split(' '), locked.endpoint)
+  await stderrOf(open, 'put', '/a/k', 'v')
+  const stderr = await stderrOf(open, ...line.split(' '), locked.endpoint)
   expect(stderr).toContain(`cluster ${locked.endpoint}: this cluster requires a user`)
   expect(stderr).toContain(flag)
-  expect(await tsctl(locked, ...line.split(' '), open.endpoint)).toMatch(/^this cluster requires/)
+  expect(await stderrOf(locked, ...line.split(' '), open.endpoint)).toMatch(
+    /^this cluster requires/,
+  )
 })
 
 const explain = (symptom, facts, cluster) =>
@@ -53,9 +55,9 @@ test('an address is suggested without --endpoints, and a key with that text stay
 test('--leases keep is suggested only within one cluster', async () => {
   await using source = await startServer()
   await using other = await startServer()
-  await tsctl(source, 'put', '/a/k', 'v', '--ttl', '1h')
-  expect(await tsctl(source, 'copy', '/a', '/b')).toContain('use --leases keep')
-  expect(await tsctl(source, 'copy', '/a', '/b', '--to', other.endpoint)).toContain(
+  await stderrOf(source, 'put', '/a/k', 'v', '--ttl', '1h')
+  expect(await stderrOf(source, 'copy', '/a', '/b')).toContain('use --leases keep')
+  expect(await stderrOf(source, 'copy', '/a', '/b', '--to', other.endpoint)).toContain(
     'use --leases renew',
   )
 })

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import type { Io } from '../../../src/cli/runtime/streams/io.js'
 import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../src/connection/connect.js'
@@ -11,34 +11,33 @@ import { systemClock } from '../../../src/platform/time/clock.js'
 import { RangeRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { liveRun } from '../../support/cli/live-run.js'
-import { type RunOptions, run } from '../../support/cli/run.js'
+import type { RunOptions } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { expectGolden } from '../../support/runner/golden.js'
 import { eventually } from '../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { runWithFastPath } from '../fast-path/run.js'
 import { visibleText } from '../runtime/terminal/visible-text.js'
 import { browse } from '../ui/terminal/terminal.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 let env: Record<string, string>
 const terminal = { columns: 200 }
 const order = '/订单/上海/1001'
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  run(line.split(' '), { env, connection: 'real', ...options })
+const tsctl = createTsctl(() => ({ env }))
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   env = { ETCDCTL_ENDPOINTS: server.endpoint }
   for (const key of ['/app/name', 'bare', '/marker/']) await tsctl(`put ${key} v`)
   await tsctl(`put ${order}`, { stdin: '{"状态":"已付款"}\n' })
   await tsctl('put /echoed', { stdin: 'v\n' })
   await tsctl('put /long', { stdin: `${'x'.repeat(100)}\r\n` })
 })
-afterAll(() => server?.[Symbol.asyncDispose]())
 
 /** Starts a command on a terminal. Only its connection has a clock that moves by itself. */
 function start(line: string, { columns = 200, endpoint = server.endpoint, denied = '' } = {}) {

@@ -8,37 +8,31 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
-import { type RunOptions, run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { open } from '../../support/clients/connecting.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let otherServer: EmbeddedServer
+const server = suiteServer()
+const otherServer = suiteServer()
 let connection: Connection
 const dir = suiteDir()
 /** The output of `export app`: three keys, of which the last has a lease. */
 let fullExport = ''
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  otherServer = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
-  const runOnOther = liveTsctl(() => otherServer)
-  await runOnOther('put', 'app/a', 'new')
-  await runOnOther('put', 'app/b', 'new')
-  await runOnOther('put', 'app/c', 'new', '--ttl', '600s')
-  const { stdout } = await tsctl({ server: otherServer }, 'export', 'app')
-  fullExport = stdout.toString()
-  await runOnOther('snapshot', 'save', tempPath('other.db'))
-  await runOnOther('export', 'app', '--to-dir', tempPath('folder'))
+  const onOther = createTsctl({ server: otherServer })
+  await onOther('put app/a new')
+  await onOther('put app/b new')
+  await onOther('put app/c new --ttl 600s')
+  const { stdout } = await tsctl('export app', { server: otherServer })
+  fullExport = stdout
+  await onOther('snapshot save', tempPath('other.db'))
+  await onOther('export app --to-dir', tempPath('folder'))
 })
-afterAll(async () => {
-  await connection.close()
-  await server[Symbol.asyncDispose]()
-  await otherServer[Symbol.asyncDispose]()
-})
+afterAll(() => connection.close())
 beforeEach(async () => {
   await connection.kv.deleteRange({ key: openEnd, range_end: openEnd })
   const success = ['app/a', 'app/b', 'app/z', 'application', 'new/a'].map((key) => ({
@@ -49,13 +43,7 @@ beforeEach(async () => {
 
 const tempPath = (name: string): string => path.join(dir, name)
 
-function tsctl(
-  { server: to = server, ...environment }: RunOptions & { server?: EmbeddedServer },
-  ...args: string[]
-) {
-  const env = { ETCDCTL_ENDPOINTS: to.endpoint, ...environment.env }
-  return run(args, { connection: 'real', ...environment, env })
-}
+const tsctl = createTsctl({ server })
 
 async function clusterState(): Promise<{ revision: number; keys: string[] }> {
   const { header, kvs } = await connection.kv.range({ key: openEnd, range_end: openEnd })
@@ -123,12 +111,12 @@ describe('import of a broken input', () => {
     // The inputs share the ways to pass them, by the length of their descriptions.
     const always = all.filter((_, index) => index === what.length % all.length)
     for (const args of repetitions({ always, all })) {
-      const { code, stderr } = await tsctl({ stdin }, 'import', ...args, '--prune', '--yes')
+      const { code, stderr } = await tsctl('import', ...args, '--prune', '--yes', { stdin })
       expect(stderr).toMatch(expectedError)
       expect(code).toBeGreaterThan(0)
       expect(await clusterState()).toEqual(before)
     }
-    await tsctl({ stdin }, 'import', '-', '--yes')
+    await tsctl('import - --yes', { stdin })
     expect((await clusterState()).keys).toEqual(expect.arrayContaining(before.keys))
   })
 
@@ -185,7 +173,7 @@ describe('a command that must not be executed', () => {
       RUNOUT: tempPath('run-out'),
     }
     const before = await clusterState()
-    const { code, stderr } = await tsctl({}, ...args.map((arg) => names[arg] ?? arg))
+    const { code, stderr } = await tsctl(args.map((arg) => names[arg] ?? arg))
     expect(`${code} ${stderr.trimEnd().split('\n').at(-1)}`).toMatch(expectedError)
     expect(await clusterState()).toEqual(before)
   })
@@ -194,17 +182,14 @@ describe('a command that must not be executed', () => {
 test('import writes nothing if the leader is lost before the first write', async () => {
   const before = await clusterState()
   const real = await open(server.endpoint)
-  const { code, stderr } = await tsctl(
-    {
-      stdin: fullExport,
-      connection: () => ({
-        rangeRaw: real.rangeRaw.bind(real),
-        kv: { txn: noLeader },
-        auth: real.auth,
-      }),
-    },
-    ...['import', '-', '--prune', '--yes'],
-  )
+  const { code, stderr } = await tsctl(['import', '-', '--prune', '--yes'], {
+    stdin: fullExport,
+    connection: () => ({
+      rangeRaw: real.rangeRaw.bind(real),
+      kv: { txn: noLeader },
+      auth: real.auth,
+    }),
+  })
   expect(stderr).toContain('no leader')
   expect(code).toBe(1)
   expect(await clusterState()).toEqual(before)
@@ -213,7 +198,7 @@ test('import writes nothing if the leader is lost before the first write', async
 
 test('import writes nothing if the user may write only some of the keys', async () => {
   await using secured = await startEmbedded({ storage: 'memory' })
-  const root = liveTsctl(() => secured)
+  const root = createTsctl({ server: secured })
   for (const args of [
     'put app/a old',
     'put app/z old',
@@ -228,15 +213,13 @@ test('import writes nothing if the user may write only some of the keys', async 
     'user grant-role u some',
     'auth enable',
   ]) {
-    expect(await root(...args.split(' '))).toMatch(/^0/)
+    expect(await root.summary(args)).toMatch(/^0/)
   }
-  const { code, stderr } = await tsctl(
-    { server: secured, stdin: fullExport },
-    ...['import', '-', '--prune', '--yes', '--user', 'u:u'],
-  )
+  const { code, stderr } = await tsctl(['import', '-', '--prune', '--yes', '--user', 'u:u'], {
+    server: secured,
+    stdin: fullExport,
+  })
   expect(`${code} ${stderr}`).toContain('1 1 key has a lease')
   expect(stderr).toMatch(/nothing written: this user has no write permission for app\/z\n$/)
-  expect(await root('get', 'app', '--prefix', '--user', 'root:r')).toBe(
-    '0 | app/a\nold\napp/z\nold',
-  )
+  expect(await root.summary('get app --prefix --user root:r')).toBe('0 | app/a\nold\napp/z\nold')
 })

@@ -51,7 +51,7 @@ describeWithS3('a bucket', () => {
     await cluster[Symbol.asyncDispose]()
   })
 
-  const cli = async (...args: string[]) => {
+  const withS3 = async (...args: string[]) => {
     const env = { ...server.env, ETCDCTL_ENDPOINTS: cluster.endpoint, HOME: folder }
     const flags = ['--s3-endpoint', server.endpoint]
     const result = await run([...args, ...flags], { env, connection: 'real' })
@@ -79,8 +79,8 @@ describeWithS3('a bucket', () => {
       .replace('nightly/a+b@20m.db', recordedFile)
     const remote = `s3://backups/${location}`
     const [actual, expected] = [
-      await cli(...args.split(' '), remote),
-      await cli(...args.split(' '), localPath),
+      await withS3(...args.split(' '), remote),
+      await withS3(...args.split(' '), localPath),
     ]
     const withRemotePaths = (text: string): string =>
       text.replaceAll(folder, 's3://backups/pre@fix').replaceAll(recordedFile, remote)
@@ -91,7 +91,7 @@ describeWithS3('a bucket', () => {
 
   test('a context stores the backup location and the S3 endpoint', async () => {
     const to = ['--endpoints', cluster.endpoint, '--backup', 's3://backups/pre@fix']
-    expect((await cli('context', 'set', 'prod', ...to)).code).toBe(0)
+    expect((await withS3('context', 'set', 'prod', ...to)).code).toBe(0)
     const env = { ...server.env, HOME: folder }
     const from = 'prod@2026-12-23 14:05'
     const { stdout, stderr } = await run(['ls', '/app/', '--from', from], { env })
@@ -103,25 +103,27 @@ describeWithS3('a bucket', () => {
   test('snapshot save uploads and replaces an object, and snapshot restore reads it', async () => {
     const location = 's3://backups/new/prod.db'
     const saved = `Snapshot saved at ${location}\n`
-    expect(await cli('snapshot', 'save', location)).toMatchObject({ code: 0, stderr: '' })
-    expect((await cli('ls', '/app/', '--from', `${location}@2`)).stdout).toBe('mode\n')
-    const again = await cli('snapshot', 'save', location, '--from', 's3://backups/pre@fix@3')
+    expect(await withS3('snapshot', 'save', location)).toMatchObject({ code: 0, stderr: '' })
+    expect((await withS3('ls', '/app/', '--from', `${location}@2`)).stdout).toBe('mode\n')
+    const again = await withS3('snapshot', 'save', location, '--from', 's3://backups/pre@fix@3')
     const stderr = expect.stringMatching(/^users and roles are as of .*\n$/)
     expect(again).toMatchObject({ code: 0, stderr, stdout: `${saved}Revision 3\n` })
     const dataDir = path.join(folder, 'new.etcd')
-    const restored = await cli('snapshot', 'restore', location, '--data-dir', dataDir)
+    const restored = await withS3('snapshot', 'restore', location, '--data-dir', dataDir)
     expect(restored).toMatchObject({ code: 0, stderr: '' })
     const file = path.join(dataDir, 'member/snap/db')
-    const { stdout } = await cli('get', '/app/mode', '--snapshot', file, '--print-value-only')
+    const { stdout } = await withS3('get', '/app/mode', '--snapshot', file, '--print-value-only')
     expect(stdout).toBe('live\n')
   })
 
   test('a failed snapshot save leaves the existing object unchanged', async () => {
     const location = 's3://backups/pre@fix'
-    expect((await cli('snapshot', 'save', location)).last).toMatch(/pre@fix is a folder/)
-    expect((await cli('ls', '--from', 's3://backups/nightly')).last).toMatch(/contains no backup/)
+    expect((await withS3('snapshot', 'save', location)).last).toMatch(/pre@fix is a folder/)
+    expect((await withS3('ls', '--from', 's3://backups/nightly')).last).toMatch(
+      /contains no backup/,
+    )
     const other = 's3://backups/nightly/a+b@20m.db'
-    const before = await cli('snapshot', 'status', other)
+    const before = await withS3('snapshot', 'status', other)
     async function* snapshot() {
       // This is more than is uploaded in a single request.
       yield { blob: Buffer.alloc(9 * 2 ** 20), remaining_bytes: '1', version: '' }
@@ -130,7 +132,7 @@ describeWithS3('a bucket', () => {
     const args = ['snapshot', 'save', other, '--s3-endpoint', server.endpoint]
     const failed = await run(args, { env: server.env, connection: () => ({ snapshot }) })
     expect(lastLine(failed)).toBe('Error: the member is gone')
-    expect(await cli('snapshot', 'status', other)).toEqual(before)
+    expect(await withS3('snapshot', 'status', other)).toEqual(before)
   })
 
   test.each([
@@ -138,7 +140,7 @@ describeWithS3('a bucket', () => {
     ['s3://backup/b.db', /^bucket s3:\/\/backup not found at 127/],
     ['s3://', /invalid S3 URL/],
   ])('snapshot status %s fails with a clear error', async (location, message) => {
-    const { last } = await cli('snapshot', 'status', location)
+    const { last } = await withS3('snapshot', 'status', location)
     expect(last.replace('Error: ', '')).toMatch(message)
   })
 })

@@ -1,18 +1,16 @@
 // Tests the commands that use the backup of the context, and what a terminal gets in addition.
 import { writeFile } from 'node:fs/promises'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { readChain } from '../../../src/data/backup/chain/chain.js'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../support/backups/backed-up-cluster.js'
+import { startBackedUpCluster } from '../../support/backups/backed-up-cluster.js'
 import { run } from '../../support/cli/run.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { type ContextCli, createContextCli, onTerminal } from './find/context-cli.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 let cli: ContextCli
 /** A time at which /app/mode was `old`, and the time at which the agent stopped. */
 let [between, end] = [0, 0]
@@ -22,7 +20,6 @@ const clockAt = (time: number, delayMs = 0) => ({
 })
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
   cli = await createContextCli(cluster)
   await cluster.put('/app/mode', 'old') // revision 2
   await cluster.record(() => cluster.put('/app/mode', 'new'))
@@ -32,8 +29,6 @@ beforeAll(async () => {
   end = systemClock.wall()
   await cluster.compact()
 })
-
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 describe('sources and moments', () => {
   const getMode = async (from: string, options = {}) =>

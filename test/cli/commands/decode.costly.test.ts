@@ -2,12 +2,13 @@
 // decoded form.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { type Run, run } from '../../support/cli/run.js'
+import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { encryptValue } from '../../support/values/kubernetes-encryption.js'
 
 const snapshotFile = path.join(import.meta.dirname, '../../../fixtures/kubernetes/cluster.db')
@@ -38,17 +39,14 @@ describe('a backup of a Kubernetes cluster', () => {
 })
 
 describe('JSON in a running cluster', () => {
-  let server: EmbeddedServer
-  const tsctl = (...args: string[]): Promise<Run> =>
-    run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
-  const stdoutOf = async (...args: string[]) => (await tsctl(...args)).stdout.toString()
+  const server = suiteServer()
+  const tsctl = createTsctl({ server })
+  const stdoutOf = async (...args: string[]) => (await tsctl(args)).stdout
 
   beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory' })
-    await tsctl('put', 'limits', '{"cpu":2,"zones":["a"]}')
-    await tsctl('put', 'limits', '{"cpu":4,"zones":["a"]}')
+    await tsctl('put limits {"cpu":2,"zones":["a"]}')
+    await tsctl('put limits {"cpu":4,"zones":["a"]}')
   })
-  afterAll(() => server?.[Symbol.asyncDispose]())
 
   test('is compared field by field', async () => {
     const change = '    ~ cpu: 2 -> 4\n'
@@ -59,13 +57,13 @@ describe('JSON in a running cluster', () => {
   })
 
   test('is searched, with a warning about values that cannot be decoded', async () => {
-    await tsctl('put', 'secret', 'k8s:enc:aescbc:v1:key1:x')
-    const { stdout, stderr } = await tsctl('find', '--decode', '--value', 'zones', '-0')
-    expect([stdout.toString(), stderr]).toEqual([
+    await tsctl('put secret k8s:enc:aescbc:v1:key1:x')
+    const { stdout, stderr } = await tsctl('find --decode --value zones -0')
+    expect([stdout, stderr]).toEqual([
       'limits\0',
       '1 value is encrypted or corrupt and could not be searched\n',
     ])
-    await tsctl('del', 'secret')
+    await tsctl('del secret')
   })
 
   test('is pretty-printed below each change in the history', async () => {
@@ -77,19 +75,17 @@ describe('JSON in a running cluster', () => {
 describe('a value encrypted by Kubernetes', () => {
   const key = '/registry/secrets/shop/a'
   const secret = Buffer.alloc(32, 7)
-  let server: EmbeddedServer
+  const server = suiteServer()
   const dir = suiteDir()
   let flags: readonly string[]
-  const tsctl = (...args: string[]): Promise<Run> =>
-    run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
+  const tsctl = createTsctl({ server })
   const runWithDecode = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await tsctl(...args, '--decode', ...flags)
+    const { code, stdout, stderr } = await tsctl(args, '--decode', ...flags)
     expect([code, stderr]).toEqual([0, ''])
-    return `${stdout}`
+    return stdout
   }
 
   beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory' })
     const config = path.join(dir, 'enc.yaml')
     const keys = `[{ name: one, secret: ${secret.toString('base64')} }]`
     await writeFile(config, `resources:\n- providers:\n  - aesgcm: { keys: ${keys} }\n`)
@@ -103,7 +99,6 @@ describe('a value encrypted by Kubernetes', () => {
     }
     await etcd.close()
   })
-  afterAll(() => server?.[Symbol.asyncDispose]())
 
   test('is decrypted by every command that prints values', async () => {
     expect(await runWithDecode('get', key)).toContain('"word": "changed"')
@@ -130,12 +125,10 @@ describe('a value encrypted by Kubernetes', () => {
       readPaths.push(file)
       return systemFiles.readFile(file)
     }
-    const { stdout } = await run([...args, '--decode', ...flags], {
-      connection: 'real',
-      env: { ETCDCTL_ENDPOINTS: server.endpoint },
+    const { stdout } = await tsctl(args, '--decode', ...flags, {
       files: { ...systemFiles, readFile },
     })
-    expect(`${stdout}`).toContain('~ data.word: "hidden" -> "changed"')
+    expect(stdout).toContain('~ data.word: "hidden" -> "changed"')
     expect(readPaths.filter((file) => file === flags[1]).length).toBe(1)
   })
 
@@ -144,7 +137,7 @@ describe('a value encrypted by Kubernetes', () => {
     const reason = 'it is encrypted by aesgcm with the key "two", which is not in the configuration'
     expect(await runWithDecode('get', key, '--print-value-only')).toBe(`${reason}\n`)
     for (const args of [['get', key], ['find'], ['history', key], ['watch', key]]) {
-      const { code, stderr } = await tsctl(...args, ...flags)
+      const { code, stderr } = await tsctl(args, ...flags)
       expect([code, stderr]).toEqual([128, expect.stringContaining('needs --decode')])
     }
     const none = await tsctl('get', key, '--decode', '--encryption-provider-config=package.json')

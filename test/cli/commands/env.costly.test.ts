@@ -1,12 +1,11 @@
 // Tests `env` and `export --format env`, which turn keys into environment variables. Either all
 // keys are converted or the command fails.
 import { spawnSync } from 'node:child_process'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
-import { run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { beforeAll, expect, test } from 'vitest'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const values = {
   'app/db/host': 'db1',
   'app/2fa.secret': 'a b',
@@ -15,12 +14,10 @@ const values = {
   'app/empty': '',
 }
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  for (const [key, value] of Object.entries(values)) await tsctl('put', '--', key, value)
+  for (const [key, value] of Object.entries(values)) await tsctl('put --', key, value)
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 const variables = ['_2FA_SECRET', 'DB_HOST', 'EMPTY', 'KEY', 'MOTD']
 const printVariables = `printf '%s\\0' ${variables.map((name) => `"$${name}"`).join(' ')}`
 const expectedValues = ['a b', 'db1', '', values['app/key'], values['app/motd'], '']
@@ -29,21 +26,20 @@ test('env passes the keys below the prefix to the command and returns its exit c
   const script = `test "$DB_HOST$_2FA_SECRET$HOME" = "db1a bhome" && exit 3`
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '', HOME: 'home' }
   const args = ['env', 'app', '--', 'sh', '-c', script]
-  expect((await run(args, { env, connection: 'real' })).code).toBe(3)
+  expect((await tsctl(args, { env })).code).toBe(3)
   // The variable for a single key is named after the last path segment.
   const one = ['env', 'app/db/host', '--', 'sh', '-c', 'test "$HOST" = db1']
-  expect((await run(one, { env, connection: 'real' })).code).toBe(0)
+  expect((await tsctl(one, { env })).code).toBe(0)
 })
 
 test('a shell and import both read back the values of an exported env file', async () => {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const file = (await run(['export', 'app', '--format', 'env'], { env, connection: 'real' })).stdout
+  const file = (await tsctl('export app --format env')).stdout
   const shell = spawnSync('sh', ['-c', `${file}\n${printVariables}`], { encoding: 'utf8' })
   expect(shell.stdout.split('\0')).toEqual(expectedValues)
   const args = ['import', '-', '--to-prefix', 'back', '--yes']
-  await run(args, { env, connection: 'real', stdin: file })
-  const result = await run(['get', 'back/MOTD', '--print-value-only'], { env, connection: 'real' })
-  expect(`${result.stdout}`).toBe(`${values['app/motd']}\n`)
+  await tsctl(args, { stdin: file })
+  const result = await tsctl('get back/MOTD --print-value-only')
+  expect(result.stdout).toBe(`${values['app/motd']}\n`)
 })
 
 test.each([
@@ -62,15 +58,14 @@ test.each([
   [{ 'x/-': '1' }, /no letter or digit/],
   [{}, /^1 .*no keys at or below "x" in 127/],
 ])('env rejects the keys %j without starting the command', async (keys, expectedError) => {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   for (const [key, stdin] of Object.entries(keys)) {
-    await run(['put', '--', key], { env, connection: 'real', stdin })
+    await tsctl('put --', key, { stdin })
   }
-  expect(await tsctl('env', 'x', '--', 'sh', '-c', 'exit 3')).toMatch(expectedError)
+  expect(await tsctl.summary("env x -- sh -c 'exit 3'")).toMatch(expectedError)
   if (Object.keys(keys).length > 0) {
-    expect(await tsctl('export', 'x', '--format', 'env')).toMatch(expectedError)
+    expect(await tsctl.summary('export x --format env')).toMatch(expectedError)
   }
-  await tsctl('del', 'x/', '--prefix')
+  await tsctl('del x/ --prefix')
 })
 
 const success = { code: 0, stderr: '' }
@@ -79,7 +74,7 @@ const success = { code: 0, stderr: '' }
 async function runEnv(args: readonly string[], condition: string, inherited = {}) {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '', ...inherited }
   const argv = ['env', ...args, '--', 'sh', '-c', condition]
-  const { code, stderr } = await run(argv, { env, connection: 'real' })
+  const { code, stderr } = await tsctl(argv, { env })
   return { code, stderr }
 }
 
@@ -103,7 +98,7 @@ test.each([
   })
   for (const flag of ['--only', '--allow'])
     expect(await runEnv([name, flag, name], `test "$${name}" = x`)).toEqual(success)
-  expect(await tsctl('export', name, '--format=env')).toContain(
+  expect(await tsctl.summary('export', name, '--format=env')).toContain(
     `0 | ${name}=x | Warning: "${key}" sets ${name}, a variable that can inject code`,
   )
 })
@@ -126,23 +121,23 @@ test('the refusal names an --allow that accepts all risky variables', async () =
 })
 
 test('--allow does not accept a variable that is always refused', async () => {
-  await tsctl('put', 'reserved/path', '/tmp')
-  expect(await tsctl('env', 'reserved', '--allow=PATH', 'true')).toMatch(/^1 .*that is refused/)
+  await tsctl('put reserved/path /tmp')
+  expect(await tsctl.summary('env reserved --allow=PATH true')).toMatch(/^1 .*that is refused/)
 })
 
 test('--only sets a name as it is spelled, and in uppercase', async () => {
-  await tsctl('put', 'tf/TF_VAR_region', 'north')
+  await tsctl('put tf/TF_VAR_region north')
   const condition = 'test "$TF_VAR_region,$TF_VAR_REGION" = north,north'
   expect(await runEnv(['tf', '--only=TF_VAR_region'], condition)).toEqual(success)
 })
 
 test('an empty key for a folder is ignored, but such a key with a value is not', async () => {
   const keys = { 'shop/': '', 'shop/db/': '', 'shop/db/port': '81' }
-  for (const [key, value] of Object.entries(keys)) await tsctl('put', '--', key, value)
+  for (const [key, value] of Object.entries(keys)) await tsctl('put --', key, value)
   expect(await runEnv(['shop'], 'test "$DB_PORT" = 81')).toEqual(success)
-  expect(await tsctl('export', 'shop', '--format=env')).toBe('0 | DB_PORT=81')
-  await tsctl('put', 'shop/', 'x')
-  expect(await tsctl('env', 'shop', 'true')).toMatch(/^1 .*no letter or digit/)
+  expect(await tsctl.summary('export shop --format=env')).toBe('0 | DB_PORT=81')
+  await tsctl('put shop/ x')
+  expect(await tsctl.summary('env shop true')).toMatch(/^1 .*no letter or digit/)
 })
 
 test('--only ignores all other keys, even those that cannot be variables', async () => {
@@ -152,15 +147,15 @@ test('--only ignores all other keys, even those that cannot be variables', async
     stderr: `Warning: --only found no key for TYPO at or below "only" in ${server.endpoint}\n`,
   })
   expect((await runEnv(['only', '--only=A', '--only=B'], 'test "$A,$B" = 1,1')).code).toBe(0)
-  expect(await tsctl('env', 'only', '--only=TYPO', 'true')).toMatch(/^1 .*no keys for TYPO/)
-  expect(await tsctl('env', 'only', '--only=PATH', 'true')).toMatch(
+  expect(await tsctl.summary('env only --only=TYPO true')).toMatch(/^1 .*no keys for TYPO/)
+  expect(await tsctl.summary('env only --only=PATH true')).toMatch(
     /^1 .*controls which code programs run/,
   )
-  expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*variable names/)
+  expect(await tsctl.summary('env only --only= true')).toMatch(/^128 .*variable names/)
 })
 
 test('--only passes no inherited value in place of a missing key', async () => {
-  await tsctl('put', 'partial/a', '1')
+  await tsctl('put partial/a 1')
   const inherited = { A: 'old', Host: 'old', HOST: 'old', OTHER: 'kept' }
   const condition = 'test "$A,$Host,$HOST,$OTHER" = 1,,,kept'
   expect((await runEnv(['partial', '--only=A,Host'], condition, inherited)).code).toBe(0)
@@ -177,12 +172,12 @@ test('env warns if a name loses a whole path segment', async () => {
 
 test('env names the key whose value is too large for the system', async () => {
   for (const name of ['a', 'b', 'c']) await tsctl('put', `large/${name}`, 'x'.repeat(900_000))
-  await tsctl('put', 'large/bundle', 'x'.repeat(900_001))
+  await tsctl('put large/bundle', 'x'.repeat(900_001))
   const { code, stderr } = await runEnv(['large'], 'true')
   expect(code).toBe(1)
   expect(stderr).toContain('the largest is BUNDLE, with 900001 bytes from "large/bundle"')
 })
 
 test('env without a command prints its usage', async () => {
-  expect(await tsctl('env', 'app')).toMatch(/^128 .*tsctl env <prefix> -- command/)
+  expect(await tsctl.summary('env app')).toMatch(/^128 .*tsctl env <prefix> -- command/)
 })

@@ -1,28 +1,22 @@
 // Tests that commands state only what they have checked, and name the real cause of a failure.
 import { mkdir, writeFile } from 'node:fs/promises'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { liveRun } from '../../support/cli/live-run.js'
 import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { eventually } from '../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { recordedFile } from '../../support/storage/snapshot-files.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
 const terminal = { columns: 300 }
-const clientOf =
-  ({ endpoint }) =>
-  (line, options) =>
-    run([`--endpoints=${endpoint}`, ...line.split(' ')], { connection: 'real', ...options })
-const tsctl = (line, options) => clientOf(server)(line, options)
+const tsctl = createTsctl({ server })
 const unconfirmed = /no server has confirmed its end: .*127\.0\.0\.1/
 
 describe.concurrent('the end of a lease', () => {
@@ -65,7 +59,7 @@ describe.concurrent('the end of a lease', () => {
 test('the existing keys of a watch have the revision of their read', async () => {
   // A lease of the shared server may expire meanwhile.
   await using own = await startEmbedded({ storage: 'memory' })
-  const tsctl = clientOf(own)
+  const tsctl = createTsctl({ server: own })
   await tsctl('put listed 1')
   const { shown: revision } = await tsctl('put other 1 --columns revision')
   const { shown } = await tsctl('watch listed --initial --count 1 -w json')

@@ -1,24 +1,15 @@
 // Tests how commands treat Kubernetes objects: the warning before a plan writes them, the field
 // manager in `history --who`, and `managedFields` on a terminal.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type RunOptions, run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import type { RunOptions } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { encodeDataObject, jsonObject } from '../../support/values/kubernetes-objects.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = (args: string[], options: RunOptions = {}) =>
-  run(args, {
-    connection: 'real',
-    env: { ETCDCTL_ENDPOINTS: server.endpoint, NO_COLOR: '1' },
-    ...options,
-  })
-const stdoutOf = async (args: string[], options?: RunOptions) =>
-  `${(await tsctl(args, options)).stdout}`
+const tsctl = createTsctl({ server, env: { NO_COLOR: '1' } })
+const stdoutOf = async (args: string[], options?: RunOptions) => (await tsctl(args, options)).stdout
 const terminal = { columns: 200 }
 
 describe.each([
@@ -29,11 +20,11 @@ describe.each([
   const dump = () => stdoutOf(['get', `${folder}/`, '--prefix', '--hex'])
   const stdin = '{"another": "text", "demo": "text"}'
   beforeEach(async () => {
-    for (const prefix of [`${folder}/`, '/texts/']) await tsctl(['del', prefix, '--prefix'])
-    await tsctl(['put', `${folder}/demo`], { stdin: encode('demo') })
-    await tsctl(['import', '-', '--to-prefix', '/texts'], { stdin })
+    for (const prefix of [`${folder}/`, '/texts/']) await tsctl('del', prefix, '--prefix')
+    await tsctl('put', `${folder}/demo`, { stdin: encode('demo') })
+    await tsctl('import - --to-prefix /texts', { stdin })
   })
-  afterAll(() => tsctl(['del', `${folder}/`, '--prefix']))
+  afterAll(() => tsctl('del', `${folder}/`, '--prefix'))
 
   test.each([
     `import - --to-prefix ${folder} --yes`,
@@ -42,20 +33,20 @@ describe.each([
   ])('`%s` needs --force to replace it with text', async (line) => {
     const before = await dump()
     for (const flags of [[], ['--dry-run']]) {
-      const { code, stderr } = await tsctl([...line.split(' '), ...flags], { stdin })
+      const { code, stderr } = await tsctl(line, ...flags, { stdin })
       expect([code, stderr]).toEqual([1, expect.stringMatching(/objects\/demo; .*--force/)])
     }
     expect(await dump()).toBe(before)
-    expect((await tsctl([...line.split(' '), '--force'], { stdin })).code).toBe(0)
+    expect((await tsctl(line, '--force', { stdin })).code).toBe(0)
     expect(await stdoutOf(['get', `${folder}/demo`, '--raw'])).toBe('text')
   })
 
   test('another object replaces it, and text replaces text', async () => {
     const newer = Buffer.concat([encode('demo'), Buffer.from(' ')])
-    await tsctl(['put', '/texts/demo'], { stdin: newer })
-    await tsctl(['put', `${folder}/another`, 'old'])
+    await tsctl('put /texts/demo', { stdin: newer })
+    await tsctl('put', `${folder}/another`, 'old')
     expect(await stdoutOf(['copy', '/texts', folder])).toBe('2 written, 0 deleted\n')
-    expect((await tsctl(['get', `${folder}/demo`, '--raw'])).stdout).toEqual(newer)
+    expect((await tsctl('get', `${folder}/demo`, '--raw')).stdoutBytes).toEqual(newer)
   })
 })
 
@@ -67,9 +58,9 @@ describe('a plan that writes Kubernetes objects', () => {
     ['copy', (key: string) => ['copy', '/template', key]],
   ])('%s asks on a terminal, and warns in a script', async (name, commandFor) => {
     const key = `/registry/services/${name}`
-    await tsctl(['put', '/template', 'v'])
-    await tsctl(['put', key, 'v'])
-    await tsctl(['del', key])
+    await tsctl('put /template v')
+    await tsctl('put', key, 'v')
+    await tsctl('del', key)
     const refused = await tsctl(commandFor(key), { terminal, stdin: 'n\n' })
     expect([refused.code, refused.stderr]).toEqual([7, expect.stringMatching(warning)])
     expect(await stdoutOf(['get', key])).toBe('')
@@ -78,17 +69,17 @@ describe('a plan that writes Kubernetes objects', () => {
       [['--yes'], { terminal }],
       [[], {}],
     ] as const) {
-      const { code, stderr } = await tsctl([...commandFor(key), ...flags], options)
+      const { code, stderr } = await tsctl(commandFor(key), ...flags, options)
       expect([code, stderr]).toEqual([0, expect.stringMatching(warning)])
       expect(await stdoutOf(['del', key])).toBe('1\n')
     }
   })
 
   test('is recognized in an import, by its values under any prefix', async () => {
-    await tsctl(['put', '/custom/pods/n/a', jsonObject('v1 Pod', 'a')])
+    await tsctl('put /custom/pods/n/a', jsonObject('v1 Pod', 'a'))
     const stdin = await stdoutOf(['export', '/custom'])
-    await tsctl(['del', '/custom/pods/n/a'])
-    const { code, stderr } = await tsctl(['import', '-'], { stdin })
+    await tsctl('del /custom/pods/n/a')
+    const { code, stderr } = await tsctl('import -', { stdin })
     expect([code, stderr]).toEqual([0, expect.stringMatching(warning)])
   })
 })

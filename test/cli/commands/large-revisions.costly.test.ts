@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
@@ -11,10 +12,6 @@ import { database, record, snapshotOf } from '../../support/storage/snapshot-fil
 
 const max = Number.MAX_SAFE_INTEGER
 const tooLarge = { code: 1, stderr: expect.stringContaining('is above 2^53 - 1') }
-const clientOf =
-  ({ endpoint }) =>
-  (line) =>
-    run([`--endpoints=${endpoint}`, ...line.split(' ')], { connection: 'real' })
 
 /** Writes a snapshot with the key k, whose last record has this revision and value. */
 async function writeBumped(file, revision, value = Buffer.alloc(0)) {
@@ -35,7 +32,7 @@ test('formats print them exactly, and computations refuse them', needsEtcd, asyn
   await using etcd = await startRealEtcd({
     flags: [`--data-dir=${await restore(dir, BigInt(max))}`],
   })
-  const tsctl = clientOf(etcd)
+  const tsctl = createTsctl({ server: etcd })
   for (const key of ['a', 'b']) await tsctl(`put ${key} 1`)
   const revision = 2n ** 53n + 1n
   for (const command of ['get b', `watch b --rev ${revision} --count 1`]) {
@@ -56,7 +53,7 @@ test('formats print them exactly, and computations refuse them', needsEtcd, asyn
 test('at the limit, the server refuses writes, but reads, saves and restarts', async () => {
   await using dir = temporaryDir()
   await using server = await startEmbedded({ dataDir: await restore(dir, BigInt(max - 1)) })
-  const tsctl = clientOf(server)
+  const tsctl = createTsctl({ server })
   expect((await tsctl('put k 2')).code).toBe(0)
   await server.restart()
   for (const line of ['put k 3', 'del k', 'put k 3 --if-value 2'])

@@ -2,36 +2,30 @@
 // a prefix, and buckets that are shared with other objects and other programs.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { liveRun } from '../../support/cli/live-run.js'
-import { lastLine, run } from '../../support/cli/run.js'
+import { lastLine } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { listing, type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { madeUpKeys } from '../../support/s3/test-settings.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { recordedFile } from '../../support/storage/snapshot-files.js'
 
-let cluster: EmbeddedServer
-let s3: ScriptedS3
+const cluster = suiteServer()
+const s3 = suiteResource(() => startScriptedS3())
 const home = suiteDir()
 let env: Record<string, string>
 
 beforeAll(async () => {
-  cluster = await startEmbedded({ storage: 'memory' })
-  s3 = await startScriptedS3()
   const endpoints = { ETCDCTL_ENDPOINTS: cluster.endpoint, AWS_ENDPOINT_URL: s3.endpoint }
   env = { ...madeUpKeys, ...endpoints, HOME: home }
-  await cli('put /mode live')
+  await tsctl('put /mode live')
 })
 
-afterAll(async () => {
-  await cluster[Symbol.asyncDispose]()
-  await s3[Symbol.asyncDispose]()
-})
-
-const cli = (line: string, files = systemFiles) =>
-  run(line.split(' '), { env, files, connection: 'real' })
+const tsctl = createTsctl(() => ({ env }))
 
 describe('a URL with an unknown scheme', () => {
   const readOnlyFiles: Files = {
@@ -58,7 +52,9 @@ describe('a URL with an unknown scheme', () => {
     'watch k --state URL',
     'context set prod --backup URL',
   ])('is refused in %s, with the S3 interface of its provider', async (line) => {
-    const { code, stderr } = await cli(line.replace('URL', 'gs://backups/prod'), readOnlyFiles)
+    const { code, stderr } = await tsctl(line.replace('URL', 'gs://backups/prod'), {
+      files: readOnlyFiles,
+    })
     expect(stderr).toMatch(/gs:\/\/ URLs are not supported: .*--s3-endpoint https:\/\/storage\.goo/)
     expect(code).not.toBe(0)
   })
@@ -70,7 +66,9 @@ describe('a URL with an unknown scheme', () => {
     'defrag --data-dir URL',
     'context set prod --cacert URL',
   ])('is refused in %s, which needs a local path', async (line) => {
-    const { code, stderr } = await cli(line.replace('URL', 'gs://backups/prod'), readOnlyFiles)
+    const { code, stderr } = await tsctl(line.replace('URL', 'gs://backups/prod'), {
+      files: readOnlyFiles,
+    })
     expect([code > 0, stderr]).toEqual([true, expect.stringContaining('must be a local path')])
   })
 
@@ -82,16 +80,16 @@ describe('a URL with an unknown scheme', () => {
     ['C://a.db', 'no such file'],
     ['./gs://a.db', 'no such file'],
   ])('%s is reported with "%s"', async (location, message) => {
-    expect(lastLine(await cli(`snapshot status ${location}`))).toContain(message)
+    expect(lastLine(await tsctl(`snapshot status ${location}`))).toContain(message)
   })
 
   test('in a context fails only the commands that use the backup', async () => {
-    await cli(`context set edited --endpoints ${cluster.endpoint} --backup /backup`)
+    await tsctl(`context set edited --endpoints ${cluster.endpoint} --backup /backup`)
     const names = await readdir(home, { recursive: true })
     const file = path.join(home, names.find((name) => name.endsWith('.yaml')) ?? '')
     await writeFile(file, (await readFile(file, 'utf8')).replace('/backup', 'gs://backups/prod'))
-    expect((await cli('get /mode --from edited')).shown).toBe('/mode\nlive\n')
-    expect(lastLine(await cli('get /mode --from edited@20m'))).toContain('gs:// URLs are not')
+    expect((await tsctl('get /mode --from edited')).shown).toBe('/mode\nlive\n')
+    expect(lastLine(await tsctl('get /mode --from edited@20m'))).toContain('gs:// URLs are not')
     await rm(file)
   })
 })
@@ -139,13 +137,14 @@ describe('a backup in a bucket', () => {
     `snapshot restore ${url}@2 --data-dir HOME/restored`,
   ])('is read by %s with a key that is limited to its prefix', async (line) => {
     s3.script = limitToPrefix
-    const { code, stderr } = await cli(line.replace('HOME', home))
-    expect(code, stderr).toBe(0)
+    await tsctl.ok(line.replace('HOME', home))
   })
 
   test.each(['other', 'other@2'])('such a key is told that it may not read %s', async (name) => {
     s3.script = limitToPrefix
-    expect(lastLine(await cli(`ls --from s3://backups/${name}`))).toContain('refused s3:GetObject')
+    expect(lastLine(await tsctl(`ls --from s3://backups/${name}`))).toContain(
+      'refused s3:GetObject',
+    )
   })
 
   test('is not hidden by a snapshot of the same name', async () => {
@@ -156,13 +155,13 @@ describe('a backup in a bucket', () => {
       `get /mode --from ${url}`,
       `get /mode --from ${url}@2`,
     ]) {
-      expect(lastLine(await cli(line))).toContain(`use ${url}/ for the backup`)
+      expect(lastLine(await tsctl(line))).toContain(`use ${url}/ for the backup`)
     }
     for (const flag of [`--from ${url}/`, `--from ${url}/@2`, `--snapshot ${url}/`]) {
-      expect((await cli(`get /mode ${flag}`)).stdout.toString()).toBe('/mode\nlive\n')
+      expect((await tsctl(`get /mode ${flag}`)).stdout).toBe('/mode\nlive\n')
     }
-    expect((await cli(`backup status ${url}`)).code).toBe(0)
-    expect((await cli(`snapshot status ${url}`)).code).toBe(0)
+    expect((await tsctl(`backup status ${url}`)).code).toBe(0)
+    expect((await tsctl(`snapshot status ${url}`)).code).toBe(0)
     await follow(/has the same name as the backup.*end the location with \/.*s3:\/\/backups\/prod/)
   })
 
@@ -171,14 +170,16 @@ describe('a backup in a bucket', () => {
     s3.script = ({ url: { searchParams } }) =>
       searchParams.has('prefix') ? listing([]) : undefined
     for (const line of [`ls --from ${url}`, `ls --from ${url}/`, `backup status ${url}`]) {
-      expect(lastLine(await cli(line))).toContain("hides the backup's files: rename the object")
+      expect(lastLine(await tsctl(line))).toContain("hides the backup's files: rename the object")
     }
   })
 
   test('is not started under the name of an object, or in a directory bucket', async () => {
     s3.objects.set('old', Buffer.from('snapshot'))
-    expect(lastLine(await cli('backup follow s3://backups/old'))).toContain('use another prefix')
-    expect(lastLine(await cli('backup follow s3://a--use1-az4--x-s3/b'))).toContain('not supported')
+    expect(lastLine(await tsctl('backup follow s3://backups/old'))).toContain('use another prefix')
+    expect(lastLine(await tsctl('backup follow s3://a--use1-az4--x-s3/b'))).toContain(
+      'not supported',
+    )
     expect(s3.requests.filter(({ method }) => method === 'PUT')).toEqual([])
   })
 

@@ -8,13 +8,14 @@ import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { startServer as startBundled } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../support/cli/run.js'
 import { etcdctl } from '../../support/cli/tools.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { programArgv, programFile } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { describeWithEtcd, needsEtcdIf, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 const [program = '', ...programArgs] = programArgv()
@@ -45,11 +46,7 @@ interface RunningServer extends AsyncDisposable {
 }
 
 function processTests(startServer: () => Promise<RunningServer>): void {
-  let server: RunningServer
-  beforeAll(async () => {
-    server = await startServer()
-  })
-  afterAll(() => server[Symbol.asyncDispose]())
+  const server = suiteResource(() => startServer())
 
   test.each([
     [[], 'read input'],

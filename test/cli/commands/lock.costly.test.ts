@@ -2,7 +2,7 @@
 // handling of the child command, mutual exclusion with the real etcdctl, and lost leases.
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseLockOptions } from '../../../src/cli/commands/lock.js'
 import { listProcesses } from '../../../src/platform/process/process-list.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
@@ -10,9 +10,11 @@ import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
 import { liveRun } from '../../support/cli/live-run.js'
 import { failing, lastLine, run } from '../../support/cli/run.js'
 import { etcdctl } from '../../support/cli/tools.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { suiteDir, testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
@@ -143,22 +145,20 @@ function lockTests(
   startServer: () => Promise<RunningServer>,
   { includesAllCases }: { includesAllCases: boolean },
 ): void {
-  let server: RunningServer
+  const server = suiteResource(() => startServer())
   const dir = suiteDir()
   let env: Record<string, string>
   let name: string
   let count = 0
-  beforeAll(async () => {
-    server = await startServer()
+  beforeAll(() => {
     env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
   })
-  afterAll(() => server?.[Symbol.asyncDispose]())
   beforeEach(() => {
     count++
     name = `lock${count}`
   })
 
-  const tsctl = (...argv: string[]) => run(argv, { env, connection: 'real' })
+  const tsctl = createTsctl(() => ({ env }))
   const keys = () => queueKeys({ name, env })
   const waitForKeyCount = (keyCount: number) => waitForQueueLength(keyCount, { name, env })
   const sh = (script: string): string[] => ['--', 'sh', '-c', script]
@@ -183,7 +183,7 @@ function lockTests(
       `${name}/${BigInt(kvs[0].lease).toString(16)}`,
     )
     const lease = BigInt(kvs[0].lease).toString(16)
-    expect((await tsctl('lease', 'timetolive', lease)).stdout.toString()).toMatch(/TTL\(33s\)/)
+    expect((await tsctl('lease timetolive', lease)).stdout).toMatch(/TTL\(33s\)/)
     lock.interrupt()
     expect(await lock.code).toBe(0)
   })
@@ -213,7 +213,7 @@ function lockTests(
     await waitForKeyCount(3)
     second.interrupt()
     await second.code
-    await tsctl('put', 'a later event', '1')
+    await tsctl("put 'a later event' 1")
     expect(third.stdout()).toBe('')
     holder.interrupt()
     await third.waitForOutput(/\n\n/)
@@ -227,16 +227,16 @@ function lockTests(
     expect(await tsctl('lock', name, ...sh(script))).toMatchObject({ code: 0, stderr: '' })
     const [, revision] =
       /^lock\d+\/[0-9a-f]+ (\d+)\n$/.exec(await readFile(outputFile, 'utf8')) ?? []
-    const { stdout } = await tsctl('get', 'nothing', '-w', 'json')
+    const { stdout } = await tsctl('get nothing -w json')
     // Acquiring the lock creates one revision, and releasing it creates the next.
-    expect(JSON.parse(stdout.toString()).header.revision).toBe(Number(revision) + 1)
+    expect(JSON.parse(stdout).header.revision).toBe(Number(revision) + 1)
     expect(await keys()).toEqual([])
   })
 
   test('without a command, exits when the lease is lost', async () => {
     const lock = liveRun(['lock', name, '--ttl=600'], env)
     await lock.waitForOutput(/\n\n/)
-    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
+    await tsctl('lease revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe('Error: session expired\n')
   })
@@ -244,7 +244,7 @@ function lockTests(
   test('exits when its key is deleted', async () => {
     const lock = liveRun(['lock', name, '--ttl=600'], env)
     await lock.waitForOutput(/\n\n/)
-    await tsctl('del', '--prefix', `${name}/`)
+    await tsctl('del --prefix', `${name}/`)
     expect([await lock.code, lock.stderr()]).toEqual([1, 'Error: session expired\n'])
   })
 
@@ -255,7 +255,7 @@ function lockTests(
     const clock = new AdvancingClock(systemClock)
     const waiter = liveRun(['lock', name, '--ttl=600'], env, { clock })
     await waitForKeyCount(2)
-    await tsctl('lease', 'revoke', leaseIdOf((await keys()).filter((key) => key !== held)))
+    await tsctl('lease revoke', leaseIdOf((await keys()).filter((key) => key !== held)))
     // The waiter learns of the loss from its next renewal, which is due after a third of the TTL.
     clock.shift(200_000)
     clock.runDueTimers()
@@ -276,7 +276,7 @@ function lockTests(
     const script = `${trap} echo $$ > ${readyFile}; while :; do sleep 0.02; done`
     const lock = liveRun(['lock', name, '--ttl=600', ...sh(script)], env)
     const pid = await waitForPid(readyFile)
-    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
+    await tsctl('lease revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe(
       'the lock was lost, so the command was terminated\nError: session expired\n',
@@ -337,7 +337,7 @@ function lockTests(
   ])('--wait %s gives up on a held lock, and leaves no key or lease', async (wait, state) => {
     const holder = liveRun(['lock', name], env)
     await holder.waitForOutput(/\n\n/)
-    const listLeases = async () => `${(await tsctl('lease', 'list')).stdout}`.split('\n').slice(1)
+    const listLeases = async () => (await tsctl('lease list')).stdout.split('\n').slice(1)
     const heldKeys = await keys()
     const leases = await listLeases()
     const file = path.join(dir, name)
@@ -375,7 +375,7 @@ function lockTests(
     const pid = await eventually('the command runs', async () => {
       return Number(await readFile(file, 'utf8')) || undefined
     })
-    await tsctl('lease', 'revoke', leaseIdOf(await keys()))
+    await tsctl('lease revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     const running = await listProcesses({ pid, marker: 'none' })
     expect(running?.some((other) => other.pid === pid)).toBe(false)
@@ -384,7 +384,7 @@ function lockTests(
   test('terminates the command when the key is deleted', async () => {
     const lock = liveRun(['lock', name, '--ttl=600', ...sh(`touch ${dir}/${name}; sleep 600`)], env)
     await eventually('the command runs', () => readFile(`${dir}/${name}`))
-    await tsctl('del', '--prefix', `${name}/`)
+    await tsctl('del --prefix', `${name}/`)
     expect([await lock.code, lock.stderr()]).toEqual([
       1,
       'the lock was lost, so the command was terminated\nError: session expired\n',
@@ -398,7 +398,7 @@ function lockTests(
       program: 'etcdctl',
     })
     await waitForKeyCount(1)
-    await tsctl('del', '--prefix', `${name}/`)
+    await tsctl('del --prefix', `${name}/`)
     await eventually('the warning', async () => lock.stderr() || undefined)
     await writeFile(flag, '')
     expect([await lock.code, lock.stderr()]).toEqual([
@@ -501,7 +501,7 @@ function lockTests(
         for (let round = 0; round < rounds; round++) {
           const argv = ['lock', name, ...increment]
           const isOurs = index % 2 === 0
-          const { code } = isOurs ? await tsctl(...argv) : await etcdctl.run(argv, etcdctlEnv())
+          const { code } = isOurs ? await tsctl(argv) : await etcdctl.run(argv, etcdctlEnv())
           expect(code).toBe(0)
         }
       }

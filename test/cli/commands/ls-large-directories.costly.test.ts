@@ -6,8 +6,8 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { run } from '../../support/cli/run.js'
 import { open } from '../../support/clients/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
 const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
 
@@ -47,17 +47,13 @@ const opsMaxOf = ({ maxTxnOps = 128 }: { maxTxnOps?: number }): number => maxTxn
 
 describe.each(serverConfigs)('a bundled server %s', (_what, config) => {
   const opsMax = opsMaxOf(config)
-  let server: EmbeddedServer
+  const server = suiteServer({ config })
   let connection: Connection
   beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory', config })
     connection = await open(server.endpoint)
     await fill(connection, opsMax)
   })
-  afterAll(async () => {
-    await connection.close()
-    await server[Symbol.asyncDispose]()
-  })
+  afterAll(() => connection.close())
 
   test('lists directories at the current and at an older revision', async () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }

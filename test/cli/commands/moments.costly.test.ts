@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { encodeFrame, frameKind } from '../../../src/data/backup/format/frames.js'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { createClusterSource } from '../../../src/data/keyspace/sources/cluster-source.js'
@@ -11,11 +11,13 @@ import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../support/backups/test-agent.js'
 import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { open } from '../../support/clients/connecting.js'
 import { suiteDir, testDir } from '../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const folder = suiteDir()
 /**
  * `between` is a time between the first and the second change. `early` is a time before the backup
@@ -24,14 +26,9 @@ const folder = suiteDir()
 let between: string
 const early = new Date(Date.now() - 3_600_000).toISOString()
 
-const cli = async (...argv: string[]) => {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(argv, { env, connection: 'real' })
-  return { code, stdout: String(stdout), stderr: String(stderr) }
-}
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)
   const put = (value: string) =>
     connection.kv.put({ key: Buffer.from('/app/mode'), value: Buffer.from(value) })
@@ -48,50 +45,48 @@ beforeAll(async () => {
   await connection.close()
 })
 
-afterAll(() => server[Symbol.asyncDispose]())
-
 test('ls, history and diff read a revision and a time that the cluster has compacted', async () => {
-  expect((await cli('ls', '/app/', '--from', `${folder}@${between}`)).stdout).toBe('mode\n')
-  expect((await cli('ls', '/app/', '--from', folder)).stdout).toBe('')
-  const { stdout } = await cli('history', '/app/mode', '--from', folder)
+  expect((await tsctl('ls /app/ --from', `${folder}@${between}`)).stdout).toBe('mode\n')
+  expect((await tsctl('ls /app/ --from', folder)).stdout).toBe('')
+  const { stdout } = await tsctl('history /app/mode --from', folder)
   const times = /^ {9}2 {24}PUT .* old\n {9}3 {4}\d{4}-\d\d-\d\d \d\d:\d\d:\d\d PUT .* live\n {9}4/
   expect(stdout).toMatch(times)
-  expect((await cli('diff', '/app/', '--from', `${folder}@2`)).stdout).toContain('/app/mode')
+  expect((await tsctl('diff /app/ --from', `${folder}@2`)).stdout).toContain('/app/mode')
 })
 
 test('rollback restores a deleted key from the backup', async () => {
-  const { code, stderr } = await cli('rollback', '/app/', '--from', `${folder}@3`, '--yes')
+  const { code, stderr } = await tsctl('rollback /app/ --from', `${folder}@3`, '--yes')
   expect([code, stderr]).toEqual([0, ''])
-  expect((await cli('get', '/app/mode')).stdout).toBe('/app/mode\nlive\n')
+  expect((await tsctl('get /app/mode')).stdout).toBe('/app/mode\nlive\n')
 })
 
 test('a moment outside the backup is rejected with the available range', async () => {
-  const from = async (moment: string) => (await cli('ls', '--from', `${folder}@${moment}`)).stderr
+  const from = async (moment: string) => (await tsctl('ls --from', `${folder}@${moment}`)).stderr
   expect(await from('99')).toContain('revision 99 does not exist yet; the newest is 4')
   expect(await from(early)).toContain('it begins at ')
   expect(await from('2999-01-01')).toContain('is in the future')
-  expect((await cli('ls', '--from', '@20m')).stderr).toContain('context set NAME --backup FOLDER')
-  expect((await cli('ls', '--from', `${folder}x@20m`)).stderr).toContain('no such file')
+  expect((await tsctl('ls --from @20m')).stderr).toContain('context set NAME --backup FOLDER')
+  expect((await tsctl('ls --from', `${folder}x@20m`)).stderr).toContain('no such file')
 })
 
 test('a moment can be saved as a snapshot file, restored to a data directory, and read by get', async () => {
   const saved = path.join(folder, '..', `${path.basename(folder)}.db`)
   const restored = `${saved}.etcd`
   try {
-    const save = await cli('snapshot', 'save', saved, '--from', `${folder}@3`)
+    const save = await tsctl('snapshot save', saved, '--from', `${folder}@3`)
     expect([save.code, save.stdout]).toEqual([0, `Snapshot saved at ${saved}\nRevision 3\n`])
-    expect((await cli('snapshot', 'verify', saved)).stdout).toBe('digest valid, 0 problems\n')
-    const get = await cli('get', '/app/mode', '--snapshot', `${folder}@${between}`)
+    expect((await tsctl('snapshot verify', saved)).stdout).toBe('digest valid, 0 problems\n')
+    const get = await tsctl('get /app/mode --snapshot', `${folder}@${between}`)
     expect(get.stdout).toBe('/app/mode\nlive\n')
     const args = [`${folder}@3`, '--data-dir', restored]
-    expect((await cli('snapshot', 'restore', ...args)).code).toBe(0)
+    expect((await tsctl('snapshot restore', ...args)).code).toBe(0)
     expect(existsSync(`${restored}.snapshot`)).toBe(false)
     await using restoredServer = await startEmbedded({ dataDir: restored })
     const connection = await open(restoredServer.endpoint)
     const { kvs, header } = await connection.kv.range({ key: Buffer.from('/app/mode') })
     expect([String(kvs[0]?.value), header?.revision]).toEqual(['live', '3'])
     await connection.close()
-    expect((await cli('snapshot', 'restore', ...args)).stderr).toContain('not empty')
+    expect((await tsctl('snapshot restore', ...args)).stderr).toContain('not empty')
   } finally {
     await Promise.all([saved, restored].map((file) => rm(file, { recursive: true, force: true })))
   }
@@ -102,7 +97,7 @@ test('a context with a backup serves compacted revisions and times from that bac
   const env = { XDG_CONFIG_HOME: home }
   const outputOf = async (...argv: string[]) => {
     const { stdout, stderr } = await run(argv, { env, connection: 'real' })
-    return String(stdout) + String(stderr)
+    return String(stdout) + stderr
   }
   const to = ['--endpoints', server.endpoint, '--backup', folder]
   expect(await outputOf('context', 'set', 'here', ...to)).toContain('context here saved')

@@ -1,14 +1,15 @@
 // Tests `status`, the overview of a cluster: which members it queries, with which timeouts, and how
 // it summarizes the responses.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { pause, waitAtMost } from '../../../src/platform/time/pause.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type RunningCluster, startCluster } from '../../../src/sdk/test-server/cluster.js'
+import { startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { liveRun } from '../../support/cli/live-run.js'
 import { type Run, run } from '../../support/cli/run.js'
 import { skippingClock } from '../../support/clocks/skipping-clock.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 ignoreStalls()
@@ -258,11 +259,7 @@ test('says that the quota is not reported if neither the status nor the metrics 
 })
 
 describe('a three-member cluster', () => {
-  let cluster: RunningCluster
-  beforeAll(async () => {
-    cluster = await startCluster()
-  })
-  afterAll(() => cluster?.[Symbol.asyncDispose]())
+  const cluster = suiteResource(() => startCluster())
 
   const status = (endpoint: string | undefined, ...args: string[]) =>
     run(['status', '--timeout=60s', `--endpoints=${endpoint}`, ...args], { connection: 'real' })

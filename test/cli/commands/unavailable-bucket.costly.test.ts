@@ -1,25 +1,23 @@
 // Tests that a command tries an unavailable bucket in one round of attempts, and then reports it.
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { lastLine, run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
-import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { madeUpKeys } from '../../support/s3/test-settings.js'
 import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 const attemptsPerRound = 6
 
-let s3: ScriptedS3
+const s3 = suiteResource(() => startScriptedS3())
 const home = suiteDir()
 
 beforeAll(async () => {
-  s3 = await startScriptedS3()
   s3.script = () => s3Error(503, 'SlowDown')
-  await cli('snapshot restore FILE --data-dir OLD')
+  await withS3('snapshot restore FILE --data-dir OLD')
 })
-
-afterAll(() => s3[Symbol.asyncDispose]())
 
 /** Only the delays between attempts are shortened, so that no request times out. */
 const clock: Clock = {
@@ -27,7 +25,7 @@ const clock: Clock = {
   after: (delayMs, callback) => systemClock.after(delayMs < 15_000 ? 0 : delayMs, callback),
 }
 
-function cli(line: string) {
+function withS3(line: string) {
   const paths = { FILE: recordedFile, NEW: path.join(home, 'new'), OLD: path.join(home, 'old') }
   const argv = line.split(' ').map((arg) => paths[arg] ?? arg.replace('URL', 's3://backups/prod'))
   s3.requests.length = 0
@@ -52,13 +50,13 @@ test.each([
   'diff / --from URL --to FILE',
   'doctor --from URL',
 ])('%s', async (line) => {
-  const result = await cli(line)
+  const result = await withS3(line)
   expect(`${result.stdout}${result.stderr}`).toContain('is unavailable for s3://backups: 503')
   expect([result.code, s3.requests.length]).toEqual([1, attemptsPerRound])
 })
 
 test('the other files of snapshot status still get their rows', async () => {
-  const result = await cli('snapshot status URL FILE')
+  const result = await withS3('snapshot status URL FILE')
   expect(result.stdout.toString()).toContain(recordedFile)
   expect(result.stderr).toContain('is unavailable for s3://backups: 503')
   expect(lastLine(result)).toBe('Error: damaged or unreadable: 1 of 2 files')

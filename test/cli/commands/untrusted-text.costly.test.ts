@@ -1,14 +1,14 @@
 // Tests that keys, values and names stay text: they send no control sequence to a terminal, fill no
 // placeholder of a remedy, and find no inherited property in a table.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { formatsWith } from '../../../src/cli/output/format-traits.js'
 import { run } from '../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
 const name = 'x\x1b]0;title\x07\x9b2J\x1b[31m'
-let server: EmbeddedServer
+const server = suiteServer({ config: { name, bcryptCost: 4 } })
 
-const tsctl = (...args: string[]) =>
+const inTerminal = (...args: string[]) =>
   run(['--endpoints', server.endpoint, '--no-pager', ...args], {
     connection: 'real',
     terminal: { columns: 200 },
@@ -16,17 +16,15 @@ const tsctl = (...args: string[]) =>
   })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', config: { name, bcryptCost: 4 } })
   const metadata = { name, namespace: 'n', ownerReferences: [{ controller: true, uid: '1' }] }
   const object = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata })
-  await tsctl('role', 'add', name)
-  await tsctl('role', 'grant-permission', name, 'read', '/a')
-  await tsctl('put', '/registry/configmaps/n/x', object)
-  await tsctl('put', `/app/${name}`, name)
-  await tsctl('put', '/env/a', name)
-  await tsctl('put', '/secret', `k8s:enc:aescbc:v1:${name}:data`)
+  await inTerminal('role', 'add', name)
+  await inTerminal('role', 'grant-permission', name, 'read', '/a')
+  await inTerminal('put', '/registry/configmaps/n/x', object)
+  await inTerminal('put', `/app/${name}`, name)
+  await inTerminal('put', '/env/a', name)
+  await inTerminal('put', '/secret', `k8s:enc:aescbc:v1:${name}:data`)
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const lines = [
   'auth who-can read /a',
@@ -53,7 +51,7 @@ const lines = [
 ]
 
 test.each(lines)('%j shows control characters as text', async (line) => {
-  const { shown } = await tsctl(...line.split(' '))
+  const { shown } = await inTerminal(...line.split(' '))
   expect(shown).toMatch(/title|Base64/)
   for (const sequence of ['\x1b]', '\x07', '\x9b', '\x1b[31m'])
     expect(shown).not.toContain(sequence)
@@ -74,10 +72,10 @@ test.each([['constructor'], ['__proto__'], ['get', '--constructor'], ['member', 
 )
 
 test('a key that looks like a placeholder stays as it is in a remedy', async () => {
-  await tsctl('user', 'add', 'root:r')
-  await tsctl('user', 'add', 'guest:g')
-  await tsctl('user', 'grant-role', 'root', 'root')
-  await tsctl('auth', 'enable')
-  const result = await tsctl('--user', 'guest:g', 'get', '/{root}')
+  await inTerminal('user', 'add', 'root:r')
+  await inTerminal('user', 'add', 'guest:g')
+  await inTerminal('user', 'grant-role', 'root', 'root')
+  await inTerminal('auth', 'enable')
+  const result = await inTerminal('--user', 'guest:g', 'get', '/{root}')
   expect(result.stderr).toMatch(/--user root role grant-permission user-guest read '\/\{root\}'/)
 })

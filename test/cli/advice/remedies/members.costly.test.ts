@@ -53,19 +53,19 @@ for (const program of ['tsctl', 'etcd'] as const)
     test('member add names the member that is down, and then the one that is not started', async () => {
       await using cluster = await start()
       const { leader, other } = cluster
-      const tsctl = commandsFor(['--endpoints', leader.clientUrl])
+      const commands = commandsFor(['--endpoints', leader.clientUrl])
       const successor = await cluster.newMember(program)
       const add = `member add new --peer-urls ${successor.peerUrl} --yes`
       // A learner can be added once the members have been connected for 5 seconds.
-      const addLearner = () => tsctl.ok(`${add} --learner --columns id`)
+      const addLearner = () => commands.ok(`${add} --learner --columns id`)
       const learnerId = await eventually('a healthy cluster', addLearner)
       const second = 'member add x --peer-urls http://127.0.0.1:1 --learner --yes'
-      expect(await tsctl.fail(second)).toContain(`member remove ${learnerId}\n`)
-      expect(await tsctl.fail(`member promote ${learnerId}`)).toContain('start the learner')
-      const inUse = await tsctl.fail(`member add x --peer-urls ${other.peerUrl} --learner --yes`)
+      expect(await commands.fail(second)).toContain(`member remove ${learnerId}\n`)
+      expect(await commands.fail(`member promote ${learnerId}`)).toContain('start the learner')
+      const inUse = await commands.fail(`member add x --peer-urls ${other.peerUrl} --learner --yes`)
       expect(inUse).toContain(`member ${other.name} has this peer URL`)
       // The error depends on whether a second has passed, which gives the member another ID.
-      await paste(await tsctl.show(`${add} --learner`))
+      await paste(await commands.show(`${add} --learner`))
 
       await other.stop()
       // Until the leader has noticed the failure, another voter would cost the quorum.
@@ -75,12 +75,12 @@ for (const program of ['tsctl', 'etcd'] as const)
           if (!error.message.includes('unhealthy cluster')) throw error
         })
         if (id === undefined) return true
-        await tsctl.ok(`member remove ${id}`)
+        await commands.ok(`member remove ${id}`)
       })
-      const shown = await tsctl.fail(add)
+      const shown = await commands.fail(add)
       expect(shown).toContain(`member ${other.name} does not respond`)
       await paste(shown)
-      const urls = await tsctl.ok('member list --columns peer_addrs')
+      const urls = await commands.ok('member list --columns peer_addrs')
       expect(urls).toContain(successor.peerUrl)
       expect(urls).not.toContain(other.peerUrl)
     })

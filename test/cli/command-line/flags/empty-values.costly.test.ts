@@ -1,17 +1,15 @@
 // These tests give the empty string to every flag and argument, as an unset shell variable does.
 // Each must refuse it without a change, or declare what it means. A new one joins them by itself.
 import { readdirSync } from 'node:fs'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { globalFlags } from '../../../../src/cli/command-line/flags/global-flags.js'
 import { resolveCommand } from '../../../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import {
-  type ContextsFixture,
-  connectOptionsFor,
-  withContexts,
-} from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { connectOptionsFor, withContexts } from '../../../support/cli/with-contexts.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { readStoredState } from '../../../support/servers/stored-state.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 /** Valid arguments, where `x` for each of them is not. DIR is a temporary folder. */
 const sampleArgs: Record<string, string> = {
@@ -92,31 +90,25 @@ for (const { name, load } of registry) {
     await addCases(`${name} ${subcommand}`.trim())
 }
 
-let server: EmbeddedServer
-let contexts: ContextsFixture
+const server = suiteServer()
+const contexts = suiteResource(() =>
+  withContexts(`current: dev\ncontexts:\n  dev: {endpoints: [${server.endpoint}]}\n`),
+)
 
-const tsctl = (args: readonly string[]) =>
-  contexts.run(
-    args.map((arg) => arg.replace('DIR', contexts.folder)),
-    { connection: 'real', stdin: 'password\n' },
-  )
+const tsctl = createTsctl(() => ({
+  env: contexts.env,
+  placeholders: { DIR: contexts.folder },
+  stdin: 'password\n',
+}))
 
 const readState = () => [readStoredState(server), contexts.text(), readdirSync(contexts.folder)]
 
 let initialState: unknown
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  contexts = await withContexts(
-    `current: dev\ncontexts:\n  dev: {endpoints: [${server.endpoint}]}\n`,
-  )
   for (const line of ['put k old', 'role add x', 'user add x:x', 'snapshot save DIR/snapshot.db'])
     expect((await tsctl(split(line))).code).toBe(0)
   initialState = readState()
-})
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await server[Symbol.asyncDispose]()
 })
 
 test('the search finds global flags, the flags of subcommands, and arguments', () => {

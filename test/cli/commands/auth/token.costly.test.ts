@@ -1,7 +1,7 @@
 // These tests cover `auth token`, and what commands do with a token that is no longer valid.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 
@@ -15,15 +15,14 @@ beforeAll(async () => {
 })
 afterAll(() => server?.stop())
 
-const tsctl = (line: string, env: Record<string, string>, options: RunOptions = {}) =>
-  run(line.split(' '), { ...options, env, connection: 'real' })
+const tsctl = createTsctl()
 
 /** Runs `export ETCDCTL_AUTH_JWT_TOKEN=$(tsctl auth token)`, and returns the new environment. */
 async function exportToken(env: Record<string, string>, line = 'auth token') {
-  const { code, stdout, stderr } = await tsctl(line, env)
+  const { code, stdout, stderr } = await tsctl(line, { env })
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-  expect(`${stdout}`).toMatch(/^\S+\n$/)
-  return { ...env, ETCDCTL_AUTH_JWT_TOKEN: `${stdout}`.trim() }
+  expect(stdout).toMatch(/^\S+\n$/)
+  return { ...env, ETCDCTL_AUTH_JWT_TOKEN: stdout.trim() }
 }
 
 test.each([
@@ -47,7 +46,7 @@ test.each([
   expect(second.ETCDCTL_AUTH_JWT_TOKEN).not.toBe(first.ETCDCTL_AUTH_JWT_TOKEN)
   for (const env of [first, second]) {
     const dialled = [{ user: undefined, token: env.ETCDCTL_AUTH_JWT_TOKEN }]
-    expect(await tsctl(`put k v${flags}`, env)).toMatchObject({ code: 0, dialled })
+    expect(await tsctl(`put k v${flags}`, { env })).toMatchObject({ code: 0, dialled })
   }
 })
 
@@ -55,7 +54,7 @@ test('a line end after a token is ignored, and one inside it is refused at once'
   const env = await exportToken({ ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:pw' })
   const token = env.ETCDCTL_AUTH_JWT_TOKEN
   const withToken = (line: string, text: string) =>
-    tsctl(line, { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: text })
+    tsctl(line, { env: { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: text } })
   expect(await withToken('put k v', `${token}\r\n`)).toMatchObject({ code: 0, stderr: '' })
   const { code, stderr } = await withToken('watch k --debug', `${token}\n${token}`)
   expect([code, stderr]).toEqual([1, expect.stringContaining('the auth token has a line break')])
@@ -73,16 +72,16 @@ test('a token is sent to no other cluster, and replaces no other user', async ()
   const env = await exportToken(state, 'auth token --context prod')
   const rootAtUrl = `--endpoints ${server.endpoint} --user root:pw --from ${other.endpoint}`
   for (const flags of ['--context staging', '--context prod --auth-jwt-token=', rootAtUrl]) {
-    const { code, dialled } = await tsctl(`get k ${flags}`, env)
+    const { code, dialled } = await tsctl(`get k ${flags}`, { env })
     expect({ code, dialled }, flags).toMatchObject({ code: 0, dialled: [{ token: undefined }] })
   }
-  expect((await tsctl('get k --context guest', env)).dialled[0]?.user?.name).toBe('guest')
+  expect((await tsctl('get k --context guest', { env })).dialled[0]?.user?.name).toBe('guest')
 })
 
 test.each(['', 'old.1'])('prompts once, on standard error, with the token "%s"', async (token) => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: token }
-  const result = await tsctl('auth token --user root', env, { stdin: 'pw\n' })
-  expect(`${result.stdout}`).toMatch(/^\w+\.\d+\n$/)
+  const result = await tsctl('auth token --user root', { env, stdin: 'pw\n' })
+  expect(result.stdout).toMatch(/^\w+\.\d+\n$/)
   expect(result.stderr.trim()).toBe('Password:')
 })
 
@@ -92,14 +91,16 @@ test.each([
   ['auth token --user root:wrong', 2, 'password of user root is wrong'],
   ['auth token --user root:pw -w json', 4, 'supports -w simple'],
 ])('`%s` fails without output', async (line, code, text) => {
-  const result = await tsctl(line, { ETCDCTL_ENDPOINTS: server.endpoint })
+  const result = await tsctl(line, { env: { ETCDCTL_ENDPOINTS: server.endpoint } })
   expect(result).toMatchObject({ code, stdout: Buffer.alloc(0) })
   expect(result.stderr).toContain(text)
 })
 
 test('prints no token if authentication is disabled', async () => {
   await using open = await startServer()
-  const result = await tsctl('auth token --user root:pw', { ETCDCTL_ENDPOINTS: open.endpoint })
+  const result = await tsctl('auth token --user root:pw', {
+    env: { ETCDCTL_ENDPOINTS: open.endpoint },
+  })
   const shown = 'authentication is disabled, so there is no token\n'
   expect(result).toMatchObject({ code: 0, stderr: shown, shown })
 })
@@ -114,7 +115,7 @@ describe.concurrent.each(['expired.1', 'foreign.99999'])('the token %s', (token)
     'doctor --command-timeout 1s',
   ])('ends `%s` with its cause', async (line, { expect }) => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_AUTH_JWT_TOKEN: token }
-    const { code, shown } = await tsctl(line, env)
+    const { code, shown } = await tsctl(line, { env })
     expect(code).not.toBe(0)
     expect(shown).toMatch(/does not accept this token|canceled .*invalid auth token/)
   })

@@ -23,19 +23,16 @@ import { silentLog } from '../../../../src/platform/log.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../../support/backups/test-agent.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { open } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 let connection: Connection
 const folder = suiteDir()
 
-const cli = async (...args: string[]) => {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
-  return { code, stdout: String(stdout), stderr: String(stderr) }
-}
+const tsctl = createTsctl({ server })
 
 const put = async (value: string): Promise<number> => {
   const { header } = await connection.kv.put({ key: Buffer.from('k'), value: Buffer.from(value) })
@@ -60,7 +57,6 @@ const fastPollClock: Clock = {
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
   // Take snapshots back to back, to get the series that would normally build up over days.
   const store = createFolderStore(folder, files)
@@ -81,21 +77,18 @@ beforeAll(async () => {
   await backupAgent.stop()
 })
 
-afterAll(async () => {
-  await connection.close()
-  await server[Symbol.asyncDispose]()
-})
+afterAll(() => connection.close())
 
 test(
   'verify checks the history against the snapshots, and the latest state against the ' + 'cluster',
   async () => {
-    const { code, stdout } = await cli('backup', 'verify', folder, '--live')
+    const { code, stdout } = await tsctl('backup verify', folder, '--live')
     expect(stdout).toMatch(
       /^\d+ snapshots checked, [1-9]\d* compared with a replay of the change log, 0 problems\n/,
     )
     expect(stdout).toContain('the backup matches the cluster: same hash at revision 3\n')
     expect(code).toBe(0)
-    expect((await cli('backup', 'status', folder)).stdout).toMatch(/^compared .* revision 3$/m)
+    expect((await tsctl('backup status', folder)).stdout).toMatch(/^compared .* revision 3$/m)
   },
 )
 
@@ -121,24 +114,24 @@ test('verify --live passes if it may not record its result', async () => {
 test('verify --live does not report missing snapshots as lag', async () => {
   const copy = `${folder}-copy`
   await cp(folder, copy, { recursive: true, filter: (file) => !file.endsWith('.db') })
-  const { code, stderr } = await cli('backup', 'verify', copy, '--live')
+  const { code, stderr } = await tsctl('backup verify', copy, '--live')
   await rm(copy, { recursive: true })
   expect([code, stderr]).toEqual([1, expect.stringContaining("restore the cluster's revision 3")])
 })
 
 test('doctor --from recognizes a backup folder', async () => {
-  const { code, stdout } = await cli('doctor', '--from', folder)
+  const { code, stdout } = await tsctl('doctor --from', folder)
   expect([code, stdout]).toEqual([0, expect.stringMatching(/^ok +database +intact, \d+ snapshot/)])
   expect(stdout).toMatch(/^ok +version /m)
 })
 
 test('status works as a probe: it fails if the backup lags or is missing', async () => {
-  expect((await cli('backup', 'status', folder, '--max-lag', '1h')).code).toBe(0)
+  expect((await tsctl('backup status', folder, '--max-lag', '1h')).code).toBe(0)
   const clock = { ...systemClock, wall: () => Date.now() + 120_000 }
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const lagging = await run(['backup', 'status', folder, '--max-lag', '1m'], { env, clock })
-  expect([lagging.code, String(lagging.stderr)]).toEqual([1, expect.stringContaining('ends at')])
-  const none = await cli('backup', 'status', tmpdir())
+  expect([lagging.code, lagging.stderr]).toEqual([1, expect.stringContaining('ends at')])
+  const none = await tsctl('backup status', tmpdir())
   expect([none.code, none.stderr]).toEqual([
     1,
     expect.stringContaining('is not a backup created by'),
@@ -177,21 +170,21 @@ test('the metrics are healthy only while the newest state is restorable', async 
 
 test('prune removes the oldest files and leaves a valid backup', async () => {
   const before = await readdir(folder)
-  const dry = await cli('backup', 'prune', folder, '--keep-for', '0s', '--dry-run')
+  const dry = await tsctl('backup prune', folder, '--keep-for', '0s', '--dry-run')
   expect(dry.stdout).toMatch(/\.db .*\n[\s\S]* files would be removed/)
   const onTerminal = await run(['backup', 'prune', folder, '--keep-for=0s', '--dry-run'], {
     terminal: { columns: 80 },
   })
   expect(`${onTerminal.stdout}`).toBe(`Files to remove:\n${dry.stdout}`)
   expect(await readdir(folder)).toEqual(before)
-  const { stdout } = await cli('backup', 'prune', folder, '--keep-for', '0s')
+  const { stdout } = await tsctl('backup prune', folder, '--keep-for', '0s')
   expect(stdout.replace('removed', 'would be removed')).toBe(dry.stdout)
   const remaining = await readdir(folder)
   expect(remaining.length).toBeLessThan(before.length)
   expect(remaining).toEqual(expect.arrayContaining(remaining.filter(isIndex).map(indexedFileName)))
-  expect((await cli('backup', 'verify', folder)).stdout).toContain(' 0 problems')
-  expect((await cli('get', 'k', '--snapshot', folder)).stdout).toBe('k\n2\n')
-  expect((await cli('backup', 'prune', folder)).stderr).toContain('--keep-for 14d')
+  expect((await tsctl('backup verify', folder)).stdout).toContain(' 0 problems')
+  expect((await tsctl('get k --snapshot', folder)).stdout).toBe('k\n2\n')
+  expect((await tsctl('backup prune', folder)).stderr).toContain('--keep-for 14d')
 })
 
 test('follow rejects a folder that is locked or contains other files', async () => {
@@ -201,13 +194,13 @@ test('follow rejects a folder that is locked or contains other files', async () 
     signal: new AbortController().signal,
     log: silentLog,
   })
-  const second = await cli('backup', 'follow', folder)
+  const second = await tsctl('backup follow', folder)
   expect([second.code, second.stderr]).toEqual([
     1,
     expect.stringMatching(/another `backup follow` \(process \d+\) is writing/),
   ])
   await unlock()
-  const other = await cli('backup', 'follow', 'docs')
+  const other = await tsctl('backup follow docs')
   expect([other.code, other.stderr]).toEqual([
     1,
     expect.stringContaining('contains unrelated files'),
@@ -219,7 +212,7 @@ test.each([
   [['restore', 'x.db'], 'snapshot restore'],
   [['--data-dir', 'a', '--backup-dir', 'b'], 'snapshot save'],
 ])('backup %j suggests the intended command', async (args, suggestion) => {
-  const { code, stderr } = await cli('backup', ...args)
+  const { code, stderr } = await tsctl('backup', ...args)
   expect([code, stderr]).toEqual([1, expect.stringContaining(suggestion)])
 })
 

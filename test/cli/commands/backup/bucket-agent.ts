@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, onTestFinished } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -31,13 +31,7 @@ export function useBucketAgent(mayHave: (value: string) => boolean = () => true)
   })
   afterEach(() => cluster[Symbol.asyncDispose]())
 
-  const cli = (...args: string[]) => run(args, { env, connection: 'real' })
-
-  async function stdoutOf(...args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await cli(...args)
-    expect(code, stderr).toBe(0)
-    return stdout.toString()
-  }
+  const tsctl = createTsctl({ env })
 
   function startFollowing(...flags: string[]) {
     // This clock shortens the agent's intervals and backoffs, but not its timeouts for the cluster.
@@ -66,11 +60,11 @@ export function useBucketAgent(mayHave: (value: string) => boolean = () => true)
         // At full speed, the agent could add objects faster than the test reads them.
         speed = 1
         pollSpeed = 1
-        await stdoutOf('put', 'k', value)
+        await tsctl.ok('put', 'k', value)
         await eventually(`${value} in the backup`, async () => {
           if (!mayHave(value)) return undefined
-          const { stdout } = await cli('get', 'k', '--snapshot', url)
-          return stdout.toString() === `k\n${value}\n` || undefined
+          const { stdout } = await tsctl('get k --snapshot', url)
+          return stdout === `k\n${value}\n` || undefined
         })
         agent.interrupt()
         expect(await agent.code, agent.stderr()).toBe(0)
@@ -82,12 +76,12 @@ export function useBucketAgent(mayHave: (value: string) => boolean = () => true)
   async function writeTwoSnapshots(first: ReturnType<typeof startFollowing>, ...flags: string[]) {
     await first.waitForOutput(/took a snapshot/)
     await first.stopAfterPut('value-1')
-    for (const value of ['value-2', 'value-3']) await stdoutOf('put', 'k', value)
-    await stdoutOf('compact', '4')
+    for (const value of ['value-2', 'value-3']) await tsctl.ok('put', 'k', value)
+    await tsctl.ok('compact', '4')
     const second = startFollowing(...flags)
     await second.waitForOutput(/took a snapshot/)
     await second.stopAfterPut('value-4')
   }
 
-  return { env, cli, stdoutOf, startFollowing, writeTwoSnapshots }
+  return { env, tsctl, startFollowing, writeTwoSnapshots }
 }

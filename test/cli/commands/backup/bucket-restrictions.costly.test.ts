@@ -12,7 +12,7 @@ import { url, useBucketAgent } from './bucket-agent.js'
 
 let s3: ScriptedS3
 
-const { env, cli, stdoutOf, startFollowing, writeTwoSnapshots } = useBucketAgent((value) =>
+const { env, tsctl, startFollowing, writeTwoSnapshots } = useBucketAgent((value) =>
   [...s3.objects.values()].some((content) => content.includes(value)),
 )
 
@@ -64,21 +64,21 @@ describe('on a scripted server', () => {
     'follow continues if %s are refused, and prune says what is retained',
     async (refused) => {
       await writeTwoSnapshots(await followUntilRefused(refused))
-      const pruned = await cli('backup', 'prune', url, '--keep-for=0s')
-      expect([pruned.code, `${pruned.stdout}`]).toEqual([1, '0 files removed, 0 B\n'])
+      const pruned = await tsctl('backup', 'prune', url, '--keep-for=0s')
+      expect([pruned.code, pruned.stdout]).toEqual([1, '0 files removed, 0 B\n'])
       expect(lastLine(pruned)).toMatch(
         /\d+ expired files could not be removed, starting with \S+\.db: .*retention/,
       )
-      expect(await stdoutOf('backup', 'verify', url, '--live')).toContain(' 0 problems')
+      expect(await tsctl.ok('backup', 'verify', url, '--live')).toContain(' 0 problems')
     },
   )
 
   test('follow needs --single-writer if the server rejects conditional writes', async () => {
     s3.script = ({ headers }) =>
       headers['if-none-match'] ? s3Error(501, 'NotImplemented') : undefined
-    expect(lastLine(await cli('backup', 'follow', url))).toContain('--single-writer')
+    expect(lastLine(await tsctl('backup', 'follow', url))).toContain('--single-writer')
     await writeTwoSnapshots(startFollowing('--single-writer'), '--single-writer')
-    expect(await stdoutOf('backup', 'verify', url)).toContain(' 0 problems')
+    expect(await tsctl.ok('backup', 'verify', url)).toContain(' 0 problems')
   })
 
   test('follow outlasts a busy server at its start and while it runs', async () => {
@@ -122,7 +122,7 @@ describe('on a scripted server', () => {
   })
 
   test('a KMS key cannot be combined with AES256', async () => {
-    const result = await cli('snapshot', 'save', url, '--s3-sse=AES256', '--s3-kms-key=k')
+    const result = await tsctl('snapshot', 'save', url, '--s3-sse=AES256', '--s3-kms-key=k')
     expect(lastLine(result)).toContain('--s3-kms-key needs --s3-sse aws:kms')
   })
 })

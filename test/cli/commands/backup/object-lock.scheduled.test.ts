@@ -7,7 +7,7 @@ import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3/s3-server.js'
 import { url, useBucketAgent } from './bucket-agent.js'
 
-const { env, cli, stdoutOf, startFollowing, writeTwoSnapshots } = useBucketAgent()
+const { env, tsctl, startFollowing, writeTwoSnapshots } = useBucketAgent()
 
 describeWithS3(
   'on MinIO',
@@ -24,12 +24,12 @@ describeWithS3(
       expect(await run(setContext, { env: { HOME: home } })).toMatchObject({ code: 0 })
       await writeTwoSnapshots(startFollowing())
 
-      const pruned = await cli('backup', 'prune', url, '--keep-for=0s')
-      expect(pruned.stdout.toString()).toMatch(/\.db .*files removed/s)
+      const pruned = await tsctl('backup', 'prune', url, '--keep-for=0s')
+      expect(pruned.stdout).toMatch(/\.db .*files removed/s)
       expect(lastLine(pruned)).toMatch(/has versioning enabled.*Object Lock .* until 2/)
-      expect(await stdoutOf('backup', 'verify', url, '--live')).toContain(' 0 problems')
-      await stdoutOf('snapshot', 'restore', url, '--data-dir', path.join(home, 'new'))
-      expect(await stdoutOf('get', 'k', '--snapshot', path.join(home, 'new/member/snap/db'))).toBe(
+      expect(await tsctl.ok('backup', 'verify', url, '--live')).toContain(' 0 problems')
+      await tsctl.ok('snapshot', 'restore', url, '--data-dir', path.join(home, 'new'))
+      expect(await tsctl.ok('get', 'k', '--snapshot', path.join(home, 'new/member/snap/db'))).toBe(
         'k\nvalue-4\n',
       )
 

@@ -74,7 +74,7 @@ afterEach(() => {
 })
 
 /** Runs a command line in which `B` stands for the backup and `D` for a temporary directory. */
-async function cli(line: string) {
+async function offline(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/^B\b/, folder).replace(/^D\b/, dir))
   const { code, stdout, stderr } = await run(args, { clock: { ...systemClock, wall: () => now } })
   const shorten = (text: unknown) =>
@@ -100,7 +100,7 @@ async function flipAfter(file: string, text: string): Promise<void> {
 const valueTag = '\x20\x01\x2a\x01'
 
 test('status --ranges lists every range with its state', async () => {
-  expect((await cli('backup status B --ranges')).stdout.split('\n')).toEqual([
+  expect((await offline('backup status B --ranges')).stdout.split('\n')).toEqual([
     'HISTORY  FROM                 TO                   REVISIONS  STATE',
     '1        2026-12-23 14:00:00  2026-12-23 14:02:00  1-4        restorable',
     '1        2026-12-23 14:02:00  2026-12-23 14:03:00  5-6        ' +
@@ -109,7 +109,7 @@ test('status --ranges lists every range with its state', async () => {
     expect.stringMatching(/^2 .* now \(0 s ago\) +1-3 +restorable; the cluster was restored or/),
     '',
   ])
-  expect(JSON.parse((await cli('backup status B --ranges -w json')).stdout)[1]).toEqual({
+  expect(JSON.parse((await offline('backup status B --ranges -w json')).stdout)[1]).toEqual({
     history: 1,
     from: '2026-12-23T14:02:00.000Z',
     to: '2026-12-23T14:03:00.000Z',
@@ -123,7 +123,7 @@ test('status --ranges lists every range with its state', async () => {
 test('status shows the ranges below its summary only on a terminal', async () => {
   const { stdout } = await run(['backup', 'status', folder], { terminal: { columns: 120 } })
   expect(String(stdout)).toMatch(/^cluster [\s\S]*\n\nHISTORY +FROM/)
-  expect((await cli('backup status B')).stdout).not.toContain('HISTORY')
+  expect((await offline('backup status B')).stdout).not.toContain('HISTORY')
 })
 
 test.each([
@@ -145,45 +145,45 @@ test.each([
   ],
   ['B@14:01', 'a\nb\n', ''],
 ])('ls --from %s', async (source, keys, message) => {
-  const { stdout, stderr } = await cli(`ls --from ${source}`)
+  const { stdout, stderr } = await offline(`ls --from ${source}`)
   expect([stdout, message === '' ? stderr : stderr.slice(-message.length)]).toEqual([keys, message])
 })
 
 test('a file whose name ends with @h1 takes precedence', async () => {
   await cp(await fileNumber(1), `${folder}@h1`)
-  expect((await cli('ls --from B@h1')).stdout).toBe('a\n')
+  expect((await offline('ls --from B@h1')).stdout).toBe('a\n')
 })
 
 test('history names the gaps and the earlier history', async () => {
-  expect((await cli('history a --from B@h1')).stderr).toContain(
+  expect((await offline('history a --from B@h1')).stderr).toContain(
     'B has a gap: the changes of revisions 5 to 7 are missing (compacted before being backed up)',
   )
-  expect((await cli('history a --from B@h2')).stderr).toMatch(
+  expect((await offline('history a --from B@h2')).stderr).toMatch(
     /after the cluster was restored .* from before that .*, use B@h1\n/,
   )
 })
 
 test('a restore says what it restored, and bumps from the highest revision of any history', async () => {
-  const { stderr } = await cli(
+  const { stderr } = await offline(
     'snapshot restore B@2 --data-dir D/new --bump-revision 100 --mark-compacted',
   )
   expect(stderr).toContain('restored revision 2, 2026-12-23 14:06:00: 1 key\n')
   expect(stderr).toContain(
     'reading only the data from after the cluster was restored or replaced; to read the data from before that (up to 2026-12-23 14:04:00), use B@h1\n',
   )
-  expect((await cli('export --from D/new')).stdout).toContain('"revision":108')
+  expect((await offline('export --from D/new')).stdout).toContain('"revision":108')
 })
 
 test('damage in the newest changes is refused, and fails the probe', async () => {
   await flipAfter(await fileNumber(8), valueTag)
-  expect(await cli('get x --snapshot B')).toMatchObject({
+  expect(await offline('get x --snapshot B')).toMatchObject({
     stdout: '',
     stderr: expect.stringMatching(
       /8.changes is damaged at byte \d+; the last restorable state is B@1 /,
     ),
   })
-  expect((await cli('backup status B')).code).toBe(1)
-  expect(await cli('backup verify B')).toMatchObject({
+  expect((await offline('backup status B')).code).toBe(1)
+  expect(await offline('backup verify B')).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/2-\? +damage: /),
   })
@@ -192,10 +192,10 @@ test('damage in the newest changes is refused, and fails the probe', async () =>
 test.each(['', ' --ranges'])(
   'status%s prints a backup without snapshots, and fails',
   async (flag) => {
-    expect((await cli(`backup status B${flag}`)).code).toBe(0)
+    expect((await offline(`backup status B${flag}`)).code).toBe(0)
     for (const name of await readdir(folder))
       if (name.endsWith('.db')) await rm(path.join(folder, name))
-    expect(await cli(`backup status B${flag}`)).toEqual({
+    expect(await offline(`backup status B${flag}`)).toEqual({
       code: 1,
       stdout: expect.stringMatching(/^(snapshots +0|HISTORY)/m),
       stderr: expect.stringContaining('cannot be restored'),
@@ -205,8 +205,8 @@ test.each(['', ' --ranges'])(
 
 test('the probe and verify fail if the newest time is in the future', async () => {
   const codes = async () => [
-    (await cli('backup status B --max-lag 1h')).code,
-    (await cli('backup verify B')).code,
+    (await offline('backup status B --max-lag 1h')).code,
+    (await offline('backup verify B')).code,
   ]
   expect(await codes()).toEqual([0, 0])
   now -= 120_000
@@ -216,30 +216,30 @@ test('the probe and verify fail if the newest time is in the future', async () =
 test('a damaged snapshot is replaced by an older one in a restore, and by nothing in an export', async () => {
   const damaged = await fileNumber(3)
   await flipAfter(damaged, valueTag)
-  const { code, stderr } = await cli('snapshot save D/4.db --from B@h1:3')
+  const { code, stderr } = await offline('snapshot save D/4.db --from B@h1:3')
   expect([code, stderr]).toEqual([0, expect.stringContaining('3.db is damaged')])
-  expect((await cli('get a --snapshot D/4.db')).stdout).toBe('a\n2\n')
+  expect((await offline('get a --snapshot D/4.db')).stdout).toBe('a\n2\n')
   for (const line of ['export', 'history a', 'snapshot save D/copy.db']) {
     const refusal = { stdout: '', stderr: expect.stringContaining('is damaged: its SHA-256') }
-    expect(await cli(`${line} --from ${damaged}`), line).toMatchObject(refusal)
+    expect(await offline(`${line} --from ${damaged}`), line).toMatchObject(refusal)
   }
 })
 
 test('prune keeps the snapshot before a damaged one, and history numbers stay', async () => {
   await flipAfter(await fileNumber(5), valueTag)
-  expect(await cli('backup prune B --keep-for 3m')).toMatchObject({
+  expect(await offline('backup prune B --keep-for 3m')).toMatchObject({
     stdout: expect.stringMatching(/^00000001.db .*\n00000002.changes .*\n2 files removed/),
     stderr: expect.stringMatching(/^00000005.db is damaged.*looking for an earlier snapshot/),
   })
-  await cli('backup prune B --keep-for 1m')
-  expect((await cli('backup status B --ranges -w csv')).stdout).toMatch(
+  await offline('backup prune B --keep-for 1m')
+  expect((await offline('backup status B --ranges -w csv')).stdout).toMatch(
     /^history,.*\r?\n2,.*\r?\n$/,
   )
 })
 
 test('prune does not count a long pause, which may be a jump of the clock', async () => {
   now += 30 * 86_400_000
-  expect(await cli('backup prune B --keep-for 14d')).toMatchObject({
+  expect(await offline('backup prune B --keep-for 14d')).toMatchObject({
     stdout: '0 files removed, 0 B\n',
     stderr: expect.stringContaining('clock jumps and backup outages'),
   })

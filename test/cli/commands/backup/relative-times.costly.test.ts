@@ -52,7 +52,7 @@ async function writeBackup(stepMs: number, { isRecorded } = { isRecorded: true }
 }
 
 /** Runs a command line in which `B` stands for the backup. The wall clock stands still. */
-async function cli(line: string) {
+async function offline(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/(?<=^|=)B\b/, folder))
   const clock = { ...systemClock, now: () => 0, wall: () => now }
   const { code, stdout, stderr } = await run(args, { clock })
@@ -68,17 +68,18 @@ test('a recorded step back is corrected for by every command', async () => {
     ['export --from B@270s', 'export --from B@3'],
     ['history a --from B@7 --since 270s', 'history a --from B@7 --since 4'],
   ] as const) {
-    const { stdout } = await cli(`${equivalent} -w json`)
-    expect(await cli(`${line} -w json`), line).toEqual({ code: 0, stdout, stderr: '' })
+    const { stdout } = await offline(`${equivalent} -w json`)
+    expect(await offline(`${line} -w json`), line).toEqual({ code: 0, stdout, stderr: '' })
   }
-  const reportOf = async (period: string) => (await cli(`top --from B -w json ${period}`)).stdout
+  const reportOf = async (period: string) =>
+    (await offline(`top --from B -w json ${period}`)).stdout
   expect(await reportOf('--since 270s --until 30s')).toMatch(/"seconds": ?240\b/)
   expect(await reportOf('--since 4 --until 7')).toMatch(/"seconds": ?180\b/)
 })
 
 test('a restore has the users of the last snapshot before the time, across a step back', async () => {
   await writeBackup(-100_000)
-  const { code, stderr } = await cli('snapshot save B/copy --from B@170s')
+  const { code, stderr } = await offline('snapshot save B/copy --from B@170s')
   expect([code, stderr]).toEqual([
     0,
     expect.stringMatching(/users and roles are as of \S+ \d+:\d2:00/),
@@ -87,9 +88,9 @@ test('a restore has the users of the last snapshot before the time, across a ste
 
 test('a jump forward is refused only if the revision depends on whether it was a step', async () => {
   await writeBackup(20_000)
-  const valueAt = async (age: string) => (await cli(`get a --snapshot B@${age}`)).stdout
+  const valueAt = async (age: string) => (await offline(`get a --snapshot B@${age}`)).stdout
   expect([await valueAt('90s'), await valueAt('290s')]).toEqual(['a\n6\n', 'a\n3\n'])
-  const { code, stdout, stderr } = await cli('export --from=B@250s')
+  const { code, stdout, stderr } = await offline('export --from=B@250s')
   expect([code === 0, stdout]).toEqual([false, ''])
   expect(stderr).toContain('suspended; use a revision instead, from @3 to @4')
   expect(suggestionsIn(stderr)).toEqual(['export --from B@h1:3', 'export --from B@h1:4'])
@@ -101,21 +102,23 @@ test.each([
   ['top --from B --until', ['3', '5']],
 ])('after an unrecorded step, `%s` suggests commands that work', async (line, revisions) => {
   await writeBackup(-3_600_000, { isRecorded: false })
-  const { stderr } = await cli(`${line} 270s`)
+  const { stderr } = await offline(`${line} 270s`)
   expect(suggestionsIn(stderr)).toEqual(revisions.map((revision) => `${line} ${revision}`))
-  for (const command of suggestionsIn(stderr)) expect((await cli(command)).code, command).toBe(0)
+  for (const command of suggestionsIn(stderr))
+    expect((await offline(command)).code, command).toBe(0)
 })
 
 test('a backup that ends in the future has no known ages', async () => {
   await writeBackup(-5000)
   now -= 100_000
-  const { stderr } = await cli('export --from B@90s')
+  const { stderr } = await offline('export --from B@90s')
   expect(stderr).toMatch(/ends in the future.* from @6 to @7\n/)
 })
 
 test('top leaves a jump forward out of the period, and says that its length is not known', async () => {
   await writeBackup(3_600_000)
-  const reportOf = async (period: string) => (await cli(`top --from B -w json ${period}`)).stdout
+  const reportOf = async (period: string) =>
+    (await offline(`top --from B -w json ${period}`)).stdout
   const across = await reportOf('--since 4 --until 7')
   expect(across).toMatch(/"seconds": ?180\b/)
   expect(across.match(/length of the period is not known/g)).toHaveLength(1)
@@ -128,7 +131,7 @@ test.each(['--yes', '-y', '--yes=true'])(
   'a suggested revision is not from before the backup, and is not confirmed by %s',
   async (yes) => {
     await writeBackup(3_600_000)
-    const { stderr } = await cli(`snapshot save ${yes} copy --from B@10m`)
+    const { stderr } = await offline(`snapshot save ${yes} copy --from B@10m`)
     expect(stderr).toContain('the backup may begin after that time')
     expect(stderr.match(/snapshot save .*/g)).toEqual([
       'snapshot save copy --from B@h1:2',
@@ -139,6 +142,6 @@ test.each(['--yes', '-y', '--yes=true'])(
 
 test('a suggested period is not empty', async () => {
   await writeBackup(-3_600_000, { isRecorded: false })
-  const { stderr } = await cli('top --from B --since 270s --until 5')
+  const { stderr } = await offline('top --from B --since 270s --until 5')
   expect(suggestionsIn(stderr)).toEqual(['top --from B --since 4 --until 5'])
 })

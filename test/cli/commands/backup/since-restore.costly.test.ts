@@ -53,7 +53,7 @@ async function writeBackup(restored: string[], { pauseMs = 0, stepMs = 0 } = {})
 }
 
 /** Runs a command line on the backup, for which `B` stands. The clock stands still. */
-async function cli(line: string) {
+async function offline(line: string) {
   const args = line.split(' ').map((arg) => arg.replace(/^B\b/, folder))
   const clock = { ...systemClock, now: () => 0, wall: () => now }
   const { code, stdout, stderr } = await run(args, { clock })
@@ -77,27 +77,27 @@ test.each([
   ['after the snapshot', [...puts, '/a'], '22s', 7, '/d\n'],
 ])('a time %s selects the later changes', async (_, restored, age, revision, keys) => {
   await writeBackup(restored)
-  expect((await cli(`${findDeleted} ${age}`)).stdout).toBe(keys)
-  const { stdout } = await cli(`${history} ${revision}`)
-  expect(await cli(`${history} ${age}`)).toMatchObject({ code: 0, stdout })
+  expect((await offline(`${findDeleted} ${age}`)).stdout).toBe(keys)
+  const { stdout } = await offline(`${history} ${revision}`)
+  expect(await offline(`${history} ${age}`)).toMatchObject({ code: 0, stdout })
 })
 
 test('a time is refused if the cluster was restored from other data', async () => {
   await writeBackup(['/a=1', '/b=1', '/c=2', '/d=1', '/a', '/b'])
   for (const line of [findDeleted, history]) {
-    const { code, stdout, stderr } = await cli(`${line} 40s`)
+    const { code, stdout, stderr } = await offline(`${line} 40s`)
     expect([code === 0, stdout]).toEqual([false, ''])
     expect(stderr).toContain('use a revision instead, from 2 to 8')
     expect(suggestionsIn(stderr)).toEqual([`${line} 2`, `${line} 8`])
   }
   // /a and /b may have been deleted after the restore, before the agent had reconnected.
-  expect((await cli(`${findDeleted} 2`)).stdout).toBe('/a\n/b\n/d\n')
-  expect((await cli(`${findDeleted} 8`)).stdout).toBe('/d\n')
+  expect((await offline(`${findDeleted} 2`)).stdout).toBe('/a\n/b\n/d\n')
+  expect((await offline(`${findDeleted} 8`)).stdout).toBe('/d\n')
 })
 
 test('top begins at the restore, even if the clock was set back before it', async () => {
   await writeBackup([...puts, '/a'], { pauseMs: -3_600_000 })
-  const { stdout } = await cli('top --from B -w json --since 2026-12-23T14:00:10Z')
+  const { stdout } = await offline('top --from B -w json --since 2026-12-23T14:00:10Z')
   expect(stdout).toContain('restored or replaced; only the writes since')
   expect(stdout).toMatch(/"seconds": ?20\b/)
 })
@@ -106,15 +106,15 @@ test.each([findDeleted, history, 'top --from B --since'])(
   'across a jump forward, `%s` suggests the revisions between which the restore lies',
   async (line) => {
     await writeBackup([...puts, '/a'], { stepMs: 3_600_000 })
-    const { stderr } = await cli(`${line} 40s`)
+    const { stderr } = await offline(`${line} 40s`)
     expect(stderr).toContain('suspended; use a revision instead, from 2 to 7\n')
     expect(suggestionsIn(stderr)).toEqual([`${line} 2`, `${line} 7`])
-    for (const since of [2, 7]) expect((await cli(`${line} ${since}`)).code).toBe(0)
+    for (const since of [2, 7]) expect((await offline(`${line} ${since}`)).code).toBe(0)
   },
 )
 
 test('a pause across a step back is not shown as ending before it begins', async () => {
   await writeBackup([...puts, '/a'], { pauseMs: 10_000, stepMs: -3_600_000 })
-  const { stderr } = await cli('export --from B@25s')
+  const { stderr } = await offline('export --from B@25s')
   expect(stderr).toMatch(/: after \S+ \d+:\d0:30 the .*; the nearest restorable states are @h1:8/)
 })

@@ -29,7 +29,7 @@ async function backUpCluster() {
   const timeouts = ['--dial-timeout=1m', '--command-timeout=1m']
   const timing = { aheadMs: 0 }
   const clock = { ...systemClock, wall: () => systemClock.wall() + timing.aheadMs }
-  const tsctl = async (...args: string[]) => {
+  const inProd = async (...args: string[]) => {
     const result = await run(['--context', 'prod', ...timeouts, ...args], {
       env,
       clock,
@@ -51,40 +51,40 @@ async function backUpCluster() {
     await agent.stop()
     return agent.logLines.some((line) => line.includes(loss))
   }
-  const doctor = () => tsctl('doctor', '--timeout=1m')
-  const checkLag = (...folder: string[]) => tsctl('backup', 'status', ...folder, '--max-lag=1h')
+  const doctor = () => inProd('doctor', '--timeout=1m')
+  const checkLag = (...folder: string[]) => inProd('backup', 'status', ...folder, '--max-lag=1h')
   await using server = await startCluster('real')
-  for (let index = 0; index < 60; index++) await tsctl('put', `/a/${index}`, 'real')
+  for (let index = 0; index < 60; index++) await inProd('put', `/a/${index}`, 'real')
   expect(await runAgent(server.endpoint)).toBe(false)
-  return { dir, backup, tsctl, startCluster, runAgent, doctor, checkLag, timing }
+  return { dir, backup, inProd, startCluster, runAgent, doctor, checkLag, timing }
 }
 
 test('a cluster that started empty is reported until it is restored', async () => {
-  const { dir, backup, tsctl, startCluster, runAgent, doctor, checkLag } = await backUpCluster()
+  const { dir, backup, inProd, startCluster, runAgent, doctor, checkLag } = await backUpCluster()
   {
     await using server = await startCluster('empty')
-    expect(await tsctl('backup', 'verify', backup, '--live')).toEqual({
+    expect(await inProd('backup', 'verify', backup, '--live')).toEqual({
       code: 1,
       text: expect.stringContaining('the cluster is at revision 1, but the backup has reached 61'),
     })
     expect((await checkLag()).text).toContain('`doctor` prints the remedy')
     for (const hasAgentRun of [false, true]) {
       if (hasAgentRun) expect(await runAgent(server.endpoint)).toBe(true)
-      expect(await tsctl('status', '--timeout=1m')).toEqual(reported(0))
+      expect(await inProd('status', '--timeout=1m')).toEqual(reported(0))
       expect(await doctor()).toEqual(reported(1))
       expect(await checkLag()).toEqual(reported(1))
-      expect(await tsctl('backup', 'status')).toEqual(reported(1))
+      expect(await inProd('backup', 'status')).toEqual(reported(1))
       // This is the liveness probe of the agent.
       expect(await checkLag(backup)).toEqual(hasAgentRun ? reported(0) : notReported(0))
     }
-    const { text } = await tsctl('backup', 'status', backup, '--columns=problems')
+    const { text } = await inProd('backup', 'status', backup, '--columns=problems')
     expect(text).toMatch(/^1$/m)
     const [, remedy = ''] = /^ +tsctl .* (snapshot save .*)/m.exec((await doctor()).text) ?? []
     const file = path.join(dir, 'restore.db')
     const args = remedy
       .split(' ')
       .map((arg) => (arg.endsWith('.db') ? file : arg.replace(/['"]/g, '')))
-    expect((await tsctl(...args)).code).toBe(0)
+    expect((await inProd(...args)).code).toBe(0)
     await run(['snapshot', 'restore', file, '--data-dir', path.join(dir, 'restored')])
   }
   await using server = await startCluster('restored')
@@ -95,15 +95,15 @@ test('a cluster that started empty is reported until it is restored', async () =
 })
 
 test('the loss is reported after new keys have passed the backup, and were compacted', async () => {
-  const { backup, tsctl, startCluster, runAgent, doctor, checkLag, timing } = await backUpCluster()
+  const { backup, inProd, startCluster, runAgent, doctor, checkLag, timing } = await backUpCluster()
   await using server = await startCluster('empty')
-  for (let index = 0; index < 70; index++) await tsctl('put', `/new/${index}`, 'new')
-  await tsctl('compaction', '70')
+  for (let index = 0; index < 70; index++) await inProd('put', `/new/${index}`, 'new')
+  await inProd('compaction', '70')
   timing.aheadMs = 60_000
   expect(await doctor()).toEqual(reported(1))
   expect(await runAgent(server.endpoint)).toBe(true)
   expect(await checkLag()).toEqual(reported(1))
-  expect((await tsctl('get', '/a/0', '--from', `${backup}@h1`)).text).toContain('/a/0\nreal\n')
+  expect((await inProd('get', '/a/0', '--from', `${backup}@h1`)).text).toContain('/a/0\nreal\n')
 })
 
 test('the remedy does not name the file of an earlier incident', async () => {

@@ -1,43 +1,28 @@
 // Tests `copy --move`: an old key is deleted only together with the write of its copy, and one undo
 // restores everything. A proxy loses messages, and lets another client write at a chosen moment.
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import type { Run, RunOptions } from '../../../support/cli/run.js'
-import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
-import {
-  type Drop,
-  type DroppingProxy,
-  startDroppingProxy,
-} from '../../../support/network/dropping-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl, type TsctlResult } from '../../../support/cli/tsctl.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
+import { type Drop, startDroppingProxy } from '../../../support/network/dropping-proxy.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-let proxy: DroppingProxy
-let contexts: ContextsFixture
+// With this odd limit, splitting a transaction by operations would separate a pair.
+const server = suiteServer({ config: { maxTxnOps: 5 } })
+const etcd = suiteResource(() => new Etcd(server.endpoint))
+const proxy = suiteResource(() => startDroppingProxy(server.endpoint))
+const contexts = suiteResource(() =>
+  withContexts(`contexts:\n  safe:\n    endpoints: [${server.endpoint}]\n    protect: [/a/z]\n`),
+)
 
-beforeAll(async () => {
-  // With this odd limit, splitting a transaction by operations would separate a pair.
-  server = await startEmbedded({ storage: 'memory', config: { maxTxnOps: 5 } })
-  etcd = new Etcd(server.endpoint)
-  proxy = await startDroppingProxy(server.endpoint)
-  contexts = await withContexts(
-    `contexts:\n  safe:\n    endpoints: [${server.endpoint}]\n    protect: [/a/z]\n`,
-  )
-})
-afterAll(async () => {
-  await etcd.close()
-  await proxy[Symbol.asyncDispose]()
-  await server[Symbol.asyncDispose]()
-  contexts[Symbol.dispose]()
-})
-
-function tsctl(line: string, options: RunOptions = {}): Promise<Run> {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_STATE_HOME: contexts.folder }
-  return contexts.run(line.split(' '), { connection: 'real', env, ...options })
-}
-const direct = async (line: string): Promise<string> => `${(await tsctl(line)).stdout}`
-const moveThroughProxy = (options?: RunOptions): Promise<Run> =>
+const tsctl = createTsctl(() => ({
+  server,
+  env: { ...contexts.env, XDG_STATE_HOME: contexts.folder },
+}))
+const direct = async (line: string): Promise<string> => (await tsctl(line)).stdout
+const moveThroughProxy = (options?: RunOptions) =>
   tsctl(`copy /a /b --move --yes --endpoints ${proxy.endpoint}`, options)
 const terminal = { columns: 80 }
 
@@ -47,7 +32,7 @@ async function dump(): Promise<string> {
   return pairs.join(' ')
 }
 
-async function undo({ stderr }: Run, expectedCode = 0): Promise<string> {
+async function undo({ stderr }: TsctlResult, expectedCode = 0): Promise<string> {
   const commands = [...stderr.matchAll(/undo: tsctl .*(rollback .*)/g)]
   expect(commands).toHaveLength(1)
   const result = await tsctl(`${commands[0]?.[1]} --yes`)

@@ -34,17 +34,18 @@ async function fillAndRepair(server: Program): Promise<void> {
   const globals = Object.entries({ ...flags, endpoints: advertisedUrl }).map(
     ([name, value]) => `--${name}=${value}`,
   )
-  const tsctl = (line: string) => run([...line.split(' '), ...globals], { connection: 'real' })
+  const withGlobals = (line: string) =>
+    run([...line.split(' '), ...globals], { connection: 'real' })
   const request = { key: Buffer.from('k'), value: Buffer.alloc(50_000) }
   await expect(async () => {
     for (;;) await connection.kv.put(request)
   }).rejects.toMatchObject({ code: 'noSpace' })
-  expect((await tsctl('put k v')).code).toBe(1)
+  expect((await withGlobals('put k v')).code).toBe(1)
 
-  const { code, stdout, stderr } = await tsctl(remedy)
+  const { code, stdout, stderr } = await withGlobals(remedy)
   expect([code, stderr]).toEqual([0, ''])
   expect(`${stdout}`).toMatch(/^compacted .*\n(Finished .*\n){3}Disarmed the alarm NOSPACE\n$/)
-  expect(await tsctl(remedy)).toMatchObject({ code: 0 })
+  expect(await withGlobals(remedy)).toMatchObject({ code: 0 })
   for (const member of members.all) {
     const { prev_kv } = await member.connection.kv.put({ ...request, prev_kv: true })
     expect(prev_kv?.value.length).toBe(request.value.length)

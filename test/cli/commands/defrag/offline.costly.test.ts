@@ -1,6 +1,7 @@
 // Tests `defrag --data-dir` and `migrate`, which work on the database of a stopped member.
 import { describe, expect, test } from 'vitest'
 import { lastLine, type Run, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
 const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })
@@ -40,9 +41,8 @@ describe('the data directory of a member', () => {
   test('can be defragmented and migrated only while the member is stopped', async () => {
     await using server = await startEmbedded()
     const { dataDir } = server
-    const tsctl = (...args: string[]) =>
-      run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
-    await tsctl('put', 'k', 'v')
+    const tsctl = createTsctl({ server })
+    await tsctl('put k v')
     const running = await run(['defrag', '--data-dir', dataDir])
     expect(running.code).toBe(1)
     expect(lastLine(running)).toMatch(/^Error: Failed to defragment .* is in use by process \d+/)
@@ -72,6 +72,6 @@ describe('the data directory of a member', () => {
     expect(await version()).toBe(undefined)
 
     await server.restart()
-    expect(String((await tsctl('get', 'k', '--print-value-only')).stdout)).toBe('v\n')
+    expect((await tsctl('get k --print-value-only')).stdout).toBe('v\n')
   })
 })

@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { withStoredValues } from '../../output/selection/stored-values.js'
 
-const { tsctl, store } = withStoredValues({
+const { resultOf, store } = withStoredValues({
   '/j/1': { state: 'running', owner: 'Ann Lee', error: 'read timeout', db: { port: 1 } },
   '/j/2': { state: 'done', owner: 'a,b', error: null, mode: 'fast' },
   '/j/3': 'state: failed\nowner: bob\nmode: Fast\n',
@@ -11,8 +11,9 @@ const { tsctl, store } = withStoredValues({
 beforeEach(async () => void (await store()))
 
 const del = (condition: string, flags = '') =>
-  tsctl(`del /j/ --prefix --where '${condition}' ${flags}`)
-const listNames = async () => (await tsctl('get /j/ --prefix --columns name')).slice('0 | '.length)
+  resultOf(`del /j/ --prefix --where '${condition}' ${flags}`)
+const listNames = async () =>
+  (await resultOf('get /j/ --prefix --columns name')).slice('0 | '.length)
 
 test.each([
   ['.state in (done, failed)', '', '1 4'],

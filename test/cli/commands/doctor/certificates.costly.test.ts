@@ -34,13 +34,13 @@ let admin: string
 
 const issueClient = (template: Template = {}, issuer = root) => issue({ days, ...template }, issuer)
 
-async function cli(args: string[], env: Record<string, string> = {}) {
+async function combined(args: string[], env: Record<string, string> = {}) {
   const { code, stdout, stderr } = await run(args, { connection: 'real', env })
   return { code, output: `${stdout}${stderr}` }
 }
 
-const tsctl = (cert: string, line: string, ca = root) =>
-  cli([
+const runAs = (cert: string, line: string, ca = root) =>
+  combined([
     ...line.split(' '),
     `--endpoints=${url}`,
     `--cacert=${ca}`,
@@ -52,7 +52,7 @@ const tsctl = (cert: string, line: string, ca = root) =>
 async function paste(output: string): Promise<void> {
   for (const [line] of output.matchAll(/\btsctl --.*/g)) {
     const [, ...args] = line.replace(/"\$\{PREFIX:\?\}"/, '/app/').split(' ')
-    const result = await cli(args, { ETCDCTL_PASSWORD: 'pw' })
+    const result = await combined(args, { ETCDCTL_PASSWORD: 'pw' })
     if (result.code !== 0) expect(result.output).toMatch(/name already exists\n$/)
   }
 }
@@ -75,31 +75,31 @@ describe('with client certificates', () => {
       ...{ peerCertFile: peer, peerKeyFile: `${peer}.key`, peerTrustedCaFile: root },
     }
     server = await startEmbedded({ config })
-    for (const line of ['user add root:pw', 'auth enable']) await tsctl(admin, line)
+    for (const line of ['user add root:pw', 'auth enable']) await runAs(admin, line)
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
 
   async function expectAccess(cert: string): Promise<void> {
-    expect(await tsctl(cert, 'put /app/k v')).toEqual({ code: 0, output: 'OK\n' })
-    expect(await tsctl(cert, 'get /app/k')).toEqual({ code: 0, output: '/app/k\nv\n' })
+    expect(await runAs(cert, 'put /app/k v')).toEqual({ code: 0, output: 'OK\n' })
+    expect(await runAs(cert, 'get /app/k')).toEqual({ code: 0, output: '/app/k\nv\n' })
   }
 
   test('doctor fails for a name that is no user, and its remedy can be repeated', async () => {
     const cert = issueClient({ name: 'shop' })
-    const { code, output } = await tsctl(cert, 'doctor')
+    const { code, output } = await runAs(cert, 'doctor')
     expect(code).toBe(1)
     expect(output).toContain('is for user shop, who does not exist')
     expect(output).not.toMatch(/^ok +(login|read|write) /m)
     await paste(output)
     await paste(output)
     await expectAccess(cert)
-    expect((await tsctl(cert, 'doctor')).code).toBe(0)
+    expect((await runAs(cert, 'doctor')).code).toBe(0)
   })
 
   test('the remedy for a denied put keeps the access from that for a denied get', async () => {
     const cert = issueClient({ name: 'till' })
     for (const line of ['get /app/k', 'put /app/k v']) {
-      const { code, output } = await tsctl(cert, line)
+      const { code, output } = await runAs(cert, line)
       expect(code).toBe(1)
       await paste(output)
       await paste(output)
@@ -115,30 +115,30 @@ describe('with client certificates', () => {
     'doctor',
   ])('one remedy is enough for a user without roles who runs %s', async (line) => {
     const name = line.slice(0, 3)
-    await tsctl(admin, `user add ${name} --no-password`)
+    await runAs(admin, `user add ${name} --no-password`)
     const cert = issueClient({ name })
-    const { output } = await tsctl(cert, line)
+    const { output } = await runAs(cert, line)
     await paste(output)
     await paste(output)
     expect(output).toContain(`role grant-permission user-${name} read`)
-    expect((await tsctl(cert, line)).output).not.toMatch(/permission denied|has no/)
+    expect((await runAs(cert, line)).output).not.toMatch(/permission denied|has no/)
   })
 
   describe('and --user with an empty password', () => {
     beforeAll(async () => {
       for (const line of ['user add bob:pw', 'user add kiosk --no-password'])
-        await tsctl(admin, line)
+        await runAs(admin, line)
     })
 
     test.each(['put /app/empty v', 'user list', 'doctor', 'status', 'endpoint health'])(
       '%s does not run as the user of the certificate',
       async (line) => {
-        const { code, output } = await tsctl(admin, `${line} --user=bob:`)
+        const { code, output } = await runAs(admin, `${line} --user=bob:`)
         expect([code, output]).toEqual([
           128,
           expect.stringContaining('user bob is missing or empty'),
         ])
-        expect(await tsctl(admin, 'get /app/empty')).toEqual({ code: 0, output: '' })
+        expect(await runAs(admin, 'get /app/empty')).toEqual({ code: 0, output: '' })
       },
     )
 
@@ -162,13 +162,13 @@ describe('with client certificates', () => {
     })
 
     test('the user of the certificate needs no password', async () => {
-      const { code, output } = await tsctl(admin, 'doctor --user=root:')
+      const { code, output } = await runAs(admin, 'doctor --user=root:')
       expect(code).toBe(0)
       expect(output).toMatch(/^ok +login +accepted with the client certificate of root, because/m)
     })
 
     test('bob is blamed once he has a password', async () => {
-      const { output } = await tsctl(issueClient({ name: 'kiosk' }), 'put /app/k v --user=bob:pw')
+      const { output } = await runAs(issueClient({ name: 'kiosk' }), 'put /app/k v --user=bob:pw')
       expect(output).toContain('user bob has no role')
       expect(output).not.toContain('missing or empty')
     })
@@ -198,31 +198,31 @@ describe('with client certificates', () => {
   })
 
   test('doctor does not accept a certificate without a name, or a rejected token', async () => {
-    const unnamed = await tsctl(issueClient({ name: '' }), 'doctor')
+    const unnamed = await runAs(issueClient({ name: '' }), 'doctor')
     expect(unnamed).toEqual({ code: 1, output: expect.stringContaining('requires a user') })
-    const withToken = await tsctl(admin, 'doctor --auth-jwt-token=expired.1')
+    const withToken = await runAs(admin, 'doctor --auth-jwt-token=expired.1')
     expect(withToken.output).toContain('does not accept this token')
     expect(unnamed.output + withToken.output).not.toMatch(/^ok +(login|read|write) /m)
   })
 
   test('a password for a user without one is named as the cause', async () => {
-    await tsctl(admin, 'user add plain --no-password')
-    expect((await tsctl(admin, 'doctor --user=plain:pw')).output).toContain('has no password')
+    await runAs(admin, 'user add plain --no-password')
+    expect((await runAs(admin, 'doctor --user=plain:pw')).output).toContain('has no password')
   })
 
   test('a certificate for servers is named as the cause', async () => {
     const cert = issueClient({ purpose: 'serverAuth' })
     for (const line of ['get k', 'doctor'])
-      expect((await tsctl(cert, line)).output).toContain('extended key usage lacks clientAuth')
+      expect((await runAs(cert, line)).output).toContain('extended key usage lacks clientAuth')
   })
 
   test('a missing intermediate CA is named as the cause', async () => {
     const unknown = issueClient({}, issueAuthority({ name: 'unknown' }, root))
-    expect((await tsctl(unknown, 'get k')).output).toContain(
+    expect((await runAs(unknown, 'get k')).output).toContain(
       'CN=unknown; if that is an intermediate',
     )
     const cert = issueClient({ name: 'root' }, intermediate)
-    expect((await tsctl(cert, 'get k')).output).toContain('lacks the intermediate CA CN=team')
+    expect((await runAs(cert, 'get k')).output).toContain('lacks the intermediate CA CN=team')
     writeFileSync(cert, readFileSync(intermediate), { flag: 'a' })
     await expectAccess(cert)
   })
@@ -230,7 +230,7 @@ describe('with client certificates', () => {
   test('doctor warns of its own and of a peer certificate, also through a proxy', async () => {
     await using proxy = await startSocksProxy()
     const cert = issueClient({ name: 'root', days: 7 })
-    const { code, output } = await tsctl(cert, `doctor --proxy-url=${proxy.url}`)
+    const { code, output } = await runAs(cert, `doctor --proxy-url=${proxy.url}`)
     expect(code).toBe(0)
     expect(output).toMatch(/^warning +tls +this client certificate expires soon/m)
     expect(output).toContain(`the peer certificate of ${peerUrl} expires soon`)
@@ -238,7 +238,7 @@ describe('with client certificates', () => {
     expect(output).not.toContain('kubeadm')
     const kubeadmCert = path.join(folder, 'healthcheck-client.crt')
     for (const suffix of ['', '.key']) copyFileSync(admin + suffix, kubeadmCert + suffix)
-    const onNode = await tsctl(kubeadmCert, 'doctor')
+    const onNode = await runAs(kubeadmCert, 'doctor')
     expect(onNode.output).not.toContain('this client certificate')
     expect(onNode.output).toContain('kubeadm certs renew etcd-peer')
   })
@@ -271,7 +271,7 @@ describe('with client certificates', () => {
         const writer = spawn('sh', ['-c', script, file, pipes + suffix], { stdio: 'ignore' })
         onTestFinished(() => void writer.kill())
       }
-      const { code, output } = await tsctl(pipes, line, `${pipes}.ca`)
+      const { code, output } = await runAs(pipes, line, `${pipes}.ca`)
       expect(code, output).toBe(0)
     },
   )

@@ -1,7 +1,7 @@
 // Tests the reports about a cluster with a password, of which one member is cut off from its peers.
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { eventually } from '../../../support/servers/cluster.js'
 
@@ -9,8 +9,7 @@ ignoreStalls()
 
 test('a failed login is blamed on the member that is cut off, not on the cluster', async () => {
   await using cluster = await startCluster({ config: { bcryptCost: 4 } })
-  const tsctl = (line: string) =>
-    run([`--endpoints=${cluster.endpoints}`, ...line.split(' ')], { connection: 'real' })
+  const tsctl = createTsctl({ server: `${cluster.endpoints}` })
   for (const line of ['user add root:pw', 'auth enable', 'endpoint health --user=root:pw'])
     expect((await tsctl(line)).code).toBe(0)
   const leader = await cluster.leader()

@@ -4,8 +4,11 @@ import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
+
+const tsctl = createTsctl()
 
 ignoreStalls()
 
@@ -18,15 +21,13 @@ interface Row {
   remedy?: string
 }
 
-const parseRows = (stdout: Buffer): Row[] => JSON.parse(`${stdout}`)
+const parseRows = (stdout: Buffer | string): Row[] => JSON.parse(`${stdout}`)
 
 describe('doctor on a healthy cluster', () => {
   test('reports every step in order', async () => {
     await using server = await startServer({ auth: { rootPassword: 'pw' } })
     const flags = [`--endpoints=${server.endpoint}`, '--user=root:pw']
-    const { code, stdout, stderr } = await run(['doctor', '--all', '-w', 'json', ...flags], {
-      connection: 'real',
-    })
+    const { code, stdout, stderr } = await tsctl('doctor --all -w json', ...flags)
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     // Only a context names a backup.
     const steps = diagnosisSteps.filter((step) => step !== 'backup')
@@ -37,12 +38,11 @@ describe('doctor on a healthy cluster', () => {
     await using server = await startServer()
     const status = async () => {
       const args = ['endpoint', 'status', '-w', 'json', `--endpoints=${server.endpoint}`]
-      const [row] = JSON.parse(`${(await run(args, { connection: 'real' })).stdout}`)
+      const [row] = JSON.parse((await tsctl(args)).stdout)
       return row.Status
     }
     const before = await status()
-    const text = (await run(['doctor', `--endpoints=${server.endpoint}`], { connection: 'real' }))
-      .stdout
+    const text = (await tsctl('doctor', { server })).stdout
     const after = await status()
     expect(`${text}`).toMatch(/^(ok|warning) +write .*\d ms/m)
     expect(after.header.revision).toBe(before.header.revision)
@@ -54,8 +54,7 @@ describe('doctor on a healthy cluster', () => {
 test('doctor checks the endpoints that --discovery-srv resolves to', async () => {
   await using server = await startServer()
   const { hostname: name, port } = new URL(server.endpoint)
-  const { stdout } = await run(['doctor', '--discovery-srv=example.com', '-w', 'json'], {
-    connection: 'real',
+  const { stdout } = await tsctl('doctor --discovery-srv=example.com -w json', {
     resolveSrv: async (service) =>
       service === '_etcd-client._tcp.example.com'
         ? [{ name, port: Number(port), priority: 0 }]
@@ -69,7 +68,7 @@ test('a check that fails is named, and the others still run', async () => {
   await using server = await startServer()
   server.faults.fail('Maintenance/Alarm', { code: 'Internal', message: 'made up' })
   const args = ['doctor', '-w', 'json', '--timeout=30s', `--endpoints=${server.endpoint}`]
-  const { code, stdout } = await run(args, { connection: 'real' })
+  const { code, stdout } = await tsctl(args)
   const rows = parseRows(stdout)
   expect(rows.filter(({ result }) => result === 'failure')).toMatchObject([
     { step: 'alarms', problem: 'checkFailed', seen: expect.stringContaining('made up') },
@@ -85,7 +84,7 @@ test('a test write that a restart loses is not a failure', async () => {
   const lost = new Set(['Txn', 'Alarm'])
   proxy.choose = (method) => (lost.delete(method) ? { what: 'response' } : undefined)
   const args = ['doctor', '-w', 'json', '--timeout=2s', `--endpoints=${proxy.endpoint}`]
-  const { stdout } = await run(args, { connection: 'real' })
+  const { stdout } = await tsctl(args)
   expect(parseRows(stdout).filter(({ result }) => result === 'failure')).toEqual([])
   expect(lost.size).toBe(0)
 })
@@ -104,16 +103,16 @@ test('the verdict says what was examined, and what could not be measured', async
 
 test('a terminal is told that the data was not compared, and a pipe gets no such row', async () => {
   const args = ['doctor', '--endpoints=127.0.0.1:1', '--color=never']
-  const onScreen = await run(args, { connection: 'real', terminal: { columns: 200 } })
-  expect(`${onScreen.stdout}`).toMatch(/^unknown +consistency .*not compared; run `doctor` again/m)
-  const piped = await run(args, { connection: 'real' })
+  const onScreen = await tsctl(args, { terminal: { columns: 200 } })
+  expect(onScreen.stdout).toMatch(/^unknown +consistency .*not compared; run `doctor` again/m)
+  const piped = await tsctl(args)
   expect(piped.stdout + piped.stderr).not.toContain('consistency')
 })
 
 test('--strict fails on a warning', async () => {
   await using server = await startServer()
   const flags = [`--endpoints=${server.endpoint}`, '--user=a:b', '--strict']
-  const { code, stderr } = await run(['doctor', ...flags], { connection: 'real' })
+  const { code, stderr } = await tsctl('doctor', ...flags)
   expect(code).toBe(1)
   expect(stderr).toMatch(/^Error: \d+ warnings?\n$/)
 })
@@ -122,6 +121,6 @@ test('a member that responds may take longer than a second, unless --timeout for
   await using server = await startServer()
   server.faults.latency('Status', '1200ms')
   const codeWith = async (...flags: string[]): Promise<number> =>
-    (await run(['doctor', `--endpoints=${server.endpoint}`, ...flags], { connection: 'real' })).code
+    (await tsctl('doctor', ...flags, { server })).code
   expect(await Promise.all([codeWith('--timeout=1s'), codeWith()])).toEqual([1, 0])
 })

@@ -5,50 +5,41 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../../src/connection/connect.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let connection: Connection
+const server = suiteServer()
+const connection = suiteResource(() => connected(server.endpoint))
 const folder = suiteDir("it's edited-")
 const originalTmpdir = process.env.TMPDIR
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  connection = await connected(server.endpoint)
+beforeAll(() => {
   process.env.TMPDIR = folder
 })
 afterAll(async () => {
   if (originalTmpdir === undefined) delete process.env.TMPDIR
   else process.env.TMPDIR = originalTmpdir
-  await connection.close()
-  await server[Symbol.asyncDispose]()
 })
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 const put = (value: string | Buffer, ...flags: string[]): Promise<unknown> => {
   if (flags.length === 0)
     return connection.kv.put({ key: Buffer.from('app/a'), value: Buffer.from(value) })
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  return run(['put', 'app/a', ...flags], { stdin: value, env, connection: 'real' })
+  return tsctl('put app/a', ...flags, { stdin: value })
 }
 
 async function storedValue(): Promise<{ value: string; lease?: string; version: number }> {
-  const text = await tsctl('get', 'app/a', '-w', 'jsonl')
+  const text = await tsctl.summary('get app/a -w jsonl')
   return JSON.parse(text.replace(/^0 \| /, ''))
 }
 
 /** Runs `edit`. `editor` is a shell command to which the file name is appended. */
 async function edit(editor: string, env: Record<string, string> = {}, flags: string[] = []) {
   const editorEnv = { EDITOR: editor, PATH: process.env.PATH ?? '', ...env }
-  const { code, stdout, stderr } = await run(['edit', 'app/a', ...flags], {
-    env: { ...editorEnv, ETCDCTL_ENDPOINTS: server.endpoint },
-    connection: 'real',
-  })
+  const { code, stdout, stderr } = await tsctl('edit app/a', ...flags, { env: { ...editorEnv } })
   const [, file] = /^your edit is saved in (.*)$/m.exec(stderr) ?? []
   const kept = file === undefined ? undefined : await readFile(file, 'utf8')
   if (file !== undefined) await rm(path.dirname(file), { recursive: true })
@@ -219,12 +210,12 @@ test.each([
   execFileSync('mkfifo', [open, done])
   const editing = edit(`f() { echo > ${open}; read _ < ${done}; echo mine > "$1"; }; f`)
   await readFile(open)
-  await tsctl(...args)
+  await tsctl(args)
   await writeFile(done, '\n')
   expect(await editing).toEqual({
     said: '7 0 written, 0 deleted\nError: 1 key was modified concurrently and skipped: app/a',
     kept: 'mine',
   })
-  expect(await tsctl('get', 'app/a')).toBe(value)
+  expect(await tsctl.summary('get app/a')).toBe(value)
   await rm(pipes, { recursive: true })
 })

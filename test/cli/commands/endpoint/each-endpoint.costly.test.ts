@@ -3,13 +3,15 @@
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
+
+const tsctl = createTsctl()
 
 ignoreStalls()
 
@@ -23,10 +25,8 @@ test.each([
     const [closedPort] = await freePorts(1)
     const endpoints = [`127.0.0.1:${closedPort}`, server.endpoint.replace('http:', 'https:')]
     const words = ['endpoint', subcommand, `--endpoints=${server.endpoint},${endpoints.join(',')}`]
-    const { code, stdout, stderr } = await run([...words, '--command-timeout=1s'], {
-      connection: 'real',
-    })
-    expect([code, `${stdout}`]).toEqual([1, expect.stringMatching(/^http:.*\n$/)])
+    const { code, stdout, stderr } = await tsctl(words, '--command-timeout=1s')
+    expect([code, stdout]).toEqual([1, expect.stringMatching(/^http:.*\n$/)])
     const lines = stderr.split('\n')
     expect(lines.slice(0, 2)).toEqual([
       expect.stringMatching(failurePattern),
@@ -57,10 +57,7 @@ test('the members share a login, but the given endpoints do not', async () => {
     'import - --to-prefix a',
   ]) {
     const before = await loginCount()
-    const { code, stderr } = await run([...globalFlags, ...words.split(' ')], {
-      connection: 'real',
-      stdin: '{"k": 1}',
-    })
+    const { code, stderr } = await tsctl(globalFlags, ...words.split(' '), { stdin: '{"k": 1}' })
     expect({ words, code, stderr }).toEqual({ words, code: 0, stderr: '' })
     counts[words] = (await loginCount()) - before
   }
@@ -80,9 +77,7 @@ test('--cluster says that a member is down, and does not blame --endpoints', asy
   const stopped = cluster.members.find(({ name }) => name !== leader.name)
   await stopped?.stop()
   const runAt = (endpoint: string | undefined, line: string) =>
-    run([...line.split(' '), `--endpoints=${endpoint}`, '--command-timeout=1s'], {
-      connection: 'real',
-    })
+    tsctl(line, `--endpoints=${endpoint}`, '--command-timeout=1s')
   const lines = ['endpoint status', 'endpoint health', 'endpoint hashkv', 'defrag']
   const results = await Promise.all(lines.map((it) => runAt(leader.endpoint, `${it} --cluster`)))
   for (const { code, stderr } of results) {
@@ -95,7 +90,7 @@ test('--cluster says that a member is down, and does not blame --endpoints', asy
 
   await stopped?.start()
   const again = ['endpoint', 'status', '--cluster', `--endpoints=${leader.endpoint}`]
-  expect(await run(again, { connection: 'real' })).toMatchObject({ code: 0, stderr: '' })
+  expect(await tsctl(again)).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('--cluster names the flag that reaches a running member at its listed address', async () => {
@@ -118,10 +113,10 @@ test('--cluster names the flag that reaches a running member at its listed addre
   })
 
   const args = ['endpoint', 'status', '--cluster', `--endpoints=${first.endpoint}`]
-  const { stderr } = await run([...args, '--command-timeout=1s'], { connection: 'real' })
+  const { stderr } = await tsctl(args, '--command-timeout=1s')
   const [, flag] = /reach it through (\S+)URL/.exec(stderr) ?? []
-  const proxied = await run([...args, `${flag}${proxy.url}`], { connection: 'real' })
-  expect([proxied.code, `${proxied.stdout}`]).toEqual([0, expect.stringContaining(listedUrl)])
+  const proxied = await tsctl(args, `${flag}${proxy.url}`)
+  expect([proxied.code, proxied.stdout]).toEqual([0, expect.stringContaining(listedUrl)])
 })
 
 /** A member without a peer port refuses to add another one. */
@@ -138,14 +133,14 @@ test.each(['health', 'status', 'hashkv'])(
     const peerUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`
     const { member } = await client.cluster.memberAdd({ peerURLs: [peerUrl], isLearner: true })
     const args = ['endpoint', subcommand, '--cluster', `--endpoints=${server.endpoint}`]
-    const { code, stdout, stderr } = await run(args, { connection: 'real' })
-    expect([code, `${stdout}`]).toEqual([1, expect.stringContaining(server.endpoint)])
+    const { code, stdout, stderr } = await tsctl(args)
+    expect([code, stdout]).toEqual([1, expect.stringContaining(server.endpoint)])
     expect(stderr).toMatch(new RegExp(`${peerUrl}.*member \\w+ has not started`))
     const success = { code: 0, stderr: '' }
-    expect(await run(args, { connection: 'real', program: 'etcdctl' })).toMatchObject(success)
+    expect(await tsctl(args, { program: 'etcdctl' })).toMatchObject(success)
 
     await client.cluster.memberRemove({ ID: member?.ID ?? '' })
-    expect(await run(args, { connection: 'real' })).toMatchObject(success)
+    expect(await tsctl(args)).toMatchObject(success)
   },
 )
 
@@ -157,12 +152,12 @@ test.each(['simple', 'table', 'markdown'])(
     const peerURLs = [`http://127.0.0.1:${(await freePorts(1))[0]}`]
     await client.cluster.memberAdd({ peerURLs, isLearner: true })
     const args = ['status', '-w', format, '--timeout=1m', `--endpoints=${server.endpoint}`]
-    expect(await run(args, { connection: 'real' })).toMatchObject({
+    expect(await tsctl(args)).toMatchObject({
       code: 1,
       stderr: expect.stringMatching(/^Error: 1 of 2 members unhealthy/),
     })
-    const onTerminal = await run(args, { connection: 'real', terminal: { columns: 200 } })
+    const onTerminal = await tsctl(args, { terminal: { columns: 200 } })
     expect([onTerminal.code, onTerminal.stderr]).toEqual([1, expect.not.stringContaining('Error')])
-    expect(`${onTerminal.stdout}`).toContain('1 of 2 members healthy')
+    expect(onTerminal.stdout).toContain('1 of 2 members healthy')
   },
 )

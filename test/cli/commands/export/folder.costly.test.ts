@@ -5,36 +5,29 @@ import { execFileSync } from 'node:child_process'
 import { chmod, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { CommandError } from '../../../../src/cli/errors.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { storedPairs } from '../../../support/clients/stored-pairs.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 const dir = suiteDir()
 let folder = ''
 let count = 0
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 beforeEach(async () => {
   await etcd.deletePrefix({ from: '' })
   folder = path.join(dir, String(++count))
 })
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 const allKeys = (prefix?: string) => storedPairs(etcd, prefix)
 
@@ -54,13 +47,15 @@ test('arbitrary keys and values survive export and import byte for byte', async 
         await etcd.deletePrefix({ from: '' })
         for (const [key, one] of entries) await etcd.put(key, one)
         const before = await allKeys()
-        expect(await tsctl('export', '--to-dir', folder)).toBe(
+        expect(await tsctl.summary('export --to-dir', folder)).toBe(
           `0 | ${before.length} keys in ${folder}`,
         )
         await etcd.deletePrefix({ from: '' })
-        expect(await tsctl('import', folder)).toBe(`0 | ${before.length} written, 0 deleted`)
+        expect(await tsctl.summary('import', folder)).toBe(
+          `0 | ${before.length} written, 0 deleted`,
+        )
         expect(await allKeys()).toEqual(before)
-        expect(await tsctl('import', folder)).toBe('0 | nothing to change')
+        expect(await tsctl.summary('import', folder)).toBe('0 | nothing to change')
       },
     ),
     { numRuns: repetitions({ always: 4, all: 25 }), seed: 14 },
@@ -69,7 +64,7 @@ test('arbitrary keys and values survive export and import byte for byte', async 
 
 test('keys that differ only in case get distinct files on a case-insensitive file system', async () => {
   await put({ 'App/x': '1', App: '2', 'app/x': '3', app: '4', aPP: '5' })
-  await tsctl('export', '--to-dir', folder)
+  await tsctl('export --to-dir', folder)
   const names = execFileSync('find', [folder, '-type', 'f'], { encoding: 'utf8' })
   const lowercaseNames = names.toLowerCase().trimEnd().split('\n')
   expect(new Set(lowercaseNames).size).toBe(7)
@@ -78,14 +73,14 @@ test('keys that differ only in case get distinct files on a case-insensitive fil
 describe('an exported folder', () => {
   beforeEach(async () => {
     await put({ 'app/a': '1', 'app/b/c': '2', 'app/pem': 'x\n', application: '9' })
-    await tsctl('export', 'app', '--to-dir', folder)
+    await tsctl('export app --to-dir', folder)
   })
 
   test('imports edited values without the final newline that an editor adds', async () => {
     await writeFile(inFolder('a'), '7\n')
     await writeFile(inFolder('b', 'c'), '8\r\n')
     await writeFile(inFolder('pem'), 'y\n')
-    expect(await tsctl('import', folder)).toBe('0 | 3 written, 0 deleted')
+    expect(await tsctl.summary('import', folder)).toBe('0 | 3 written, 0 deleted')
     expect(await allKeys()).toEqual(['app/a=7', 'app/b/c=8', 'app/pem=y\n', 'application=9'])
   })
 
@@ -95,17 +90,19 @@ describe('an exported folder', () => {
     await writeFile(inFolder('a~'), 'x')
     await writeFile(inFolder('my key'), 'new')
     await rm(inFolder('b'), { recursive: true })
-    expect(await tsctl('import', folder)).toBe('0 | 1 written, 0 deleted')
+    expect(await tsctl.summary('import', folder)).toBe('0 | 1 written, 0 deleted')
     const index = await readFile(inFolder('%export.jsonl'), 'utf8')
     await writeFile(inFolder('%export.jsonl'), index.replace('"count":3', '"count":2'))
-    expect(await tsctl('import', folder, '--prune', '--yes')).toBe('0 | 0 written, 1 deleted')
+    expect(await tsctl.summary('import', folder, '--prune', '--yes')).toBe(
+      '0 | 0 written, 1 deleted',
+    )
     expect(await allKeys()).toEqual(['app/a=1', 'app/my key=new', 'app/pem=x\n', 'application=9'])
   })
 
   test('is replaced by a later export, which keeps .git', async () => {
     await mkdir(inFolder('.git'))
     await etcd.delete('app/a')
-    expect(await tsctl('export', 'app', '--to-dir', folder)).toMatch(/^0 /)
+    expect(await tsctl.summary('export app --to-dir', folder)).toMatch(/^0 /)
     expect((await readdir(folder)).sort()).toEqual([
       '%export.jsonl',
       '.git',
@@ -115,7 +112,7 @@ describe('an exported folder', () => {
     ])
   })
 
-  const exportAgain = (): Promise<string> => tsctl('export', 'app', '--to-dir', folder)
+  const exportAgain = (): Promise<string> => tsctl.summary('export app --to-dir', folder)
   const listFiles = (): string =>
     execFileSync(
       'find',
@@ -195,7 +192,7 @@ describe('an exported folder', () => {
         await writeFile(inFolder('b', name), 'mine')
       const expected = listFiles().replace(' b/c', '').replace(' stray', '')
       await etcd.delete('app/b/c')
-      expect(await tsctl('export', 'app', '--to-dir', folder, '--prune')).toMatch(
+      expect(await tsctl.summary('export app --to-dir', folder, '--prune')).toMatch(
         /^7 .*`import` would read .*b\/deep\/draft.*belong to a repository/s,
       )
       expect(listFiles()).toBe(expected)
@@ -210,9 +207,8 @@ describe('an exported folder', () => {
       await writeFile(file, 'mine')
     await symlink(outside, inFolder('link'))
     const args = ['export', 'app', '--to-dir', folder, '--strict']
-    expect(await tsctl(...args)).toMatch(/^7 .*add --prune/)
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const { code, stderr } = await run([...args, '--prune'], { env, connection: 'real' })
+    expect(await tsctl.summary(args)).toMatch(/^7 .*add --prune/)
+    const { code, stderr } = await tsctl(args, '--prune')
     expect([code, stderr]).toEqual([
       0,
       `removed ${inFolder('link')}\nremoved ${inFolder('old/x')}\n`,
@@ -222,7 +218,7 @@ describe('an exported folder', () => {
 
   test('is not pruned by an export of another prefix, or of no keys', async () => {
     await writeFile(inFolder('README.md'), 'x')
-    const prune = (prefix: string) => tsctl('export', prefix, '--to-dir', folder, '--prune')
+    const prune = (prefix: string) => tsctl.summary('export', prefix, '--to-dir', folder, '--prune')
     expect(await prune('app/b')).toMatch(/^1 .*no complete export of this prefix/)
     await etcd.deletePrefix({ from: '' })
     expect(await prune('app')).toMatch(/^1 .*there are no keys/)
@@ -240,7 +236,7 @@ describe('an exported folder', () => {
       const options = { env, connection: 'real', files: { ...systemFiles, rename } } as const
       code = (await run(['export', 'app', '--to-dir', folder], options)).code
       if (code !== 7 && failing > 1)
-        expect(await tsctl('ls', '--from', folder)).toMatch(/interrupted/)
+        expect(await tsctl.summary('ls --from', folder)).toMatch(/interrupted/)
       await etcd.delete('app/gone')
       expect(await exportAgain()).toMatch(/^7 .*as keys: README.md; /)
       expect(listFiles()).toBe('README.md a b b/c pem')
@@ -251,7 +247,7 @@ describe('an exported folder', () => {
 describe('import fails and changes nothing, given', () => {
   beforeEach(async () => {
     await put({ 'app/a': '1', 'app/b': '2', 'app/c': '3' })
-    await tsctl('export', 'app', '--to-dir', folder)
+    await tsctl('export app --to-dir', folder)
     await put({ 'app/a': 'old', 'app/z': 'old' })
   })
 
@@ -300,7 +296,7 @@ describe('import fails and changes nothing, given', () => {
     ],
   ])('%s', async (_what, damage, expectedError) => {
     await damage()
-    expect(await tsctl('import', folder, '--prune', '--yes')).toMatch(expectedError)
+    expect(await tsctl.summary('import', folder, '--prune', '--yes')).toMatch(expectedError)
     expect(await allKeys()).toEqual(['app/a=old', 'app/b=2', 'app/c=3', 'app/z=old'])
   })
 
@@ -312,11 +308,7 @@ describe('import fails and changes nothing, given', () => {
         throw Object.assign(new Error(`EACCES: ${file}`), { code: 'EACCES' })
       return systemFiles.open(file, mode)
     }
-    const { code, stderr } = await run(['import', folder], {
-      env: { ETCDCTL_ENDPOINTS: server.endpoint },
-      connection: 'real',
-      files: { ...systemFiles, open },
-    })
+    const { code, stderr } = await tsctl('import', folder, { files: { ...systemFiles, open } })
     expect(`${code} ${stderr}`).toBe(`1 Error: EACCES: ${inFolder('c')}\n`)
     expect((await allKeys())[0]).toBe('app/a=old')
   })
@@ -327,17 +319,17 @@ test.each([
   ['the count is lowered', '%export.jsonl', (text) => text.replace('"count":3', '"count":2')],
 ])('import --prune takes a renamed file if %s', async (_what, name, edit) => {
   await put({ 'app/a': '1', 'app/x:y/B': '2', 'app/x:y/b': '3' })
-  await tsctl('export', 'app', '--to-dir', folder)
+  await tsctl('export app --to-dir', folder)
   await rm(inFolder('a'))
   await writeFile(inFolder('new'), '1')
   await writeFile(inFolder(name), edit(await readFile(inFolder(name), 'utf8')))
-  expect(await tsctl('import', folder, '--prune', '--yes')).toMatch(/^0 /)
+  expect(await tsctl.summary('import', folder, '--prune', '--yes')).toMatch(/^0 /)
   expect(await allKeys()).toEqual(['app/new=1', 'app/x:y/B=2', 'app/x:y/b=3'])
 })
 
 test('a folder with too many files is rejected without reading them', async () => {
   await put({ 'app/a': '1' })
-  await tsctl('export', 'app', '--to-dir', folder)
+  await tsctl('export app --to-dir', folder)
   const statCalls: string[] = []
   const { code, stderr } = await run(['ls', '--from', folder], {
     files: {
@@ -383,46 +375,38 @@ describe('an export into a folder', () => {
         return { ...handle, write: () => Promise.reject(full), close }
       },
     }
-    const { code, stderr } = await run(['export', '--to-dir', folder], {
-      connection: 'real',
-      env: { ETCDCTL_ENDPOINTS: server.endpoint },
-      files,
-    })
+    const { code, stderr } = await tsctl('export --to-dir', folder, { files })
     expect([code, stderr]).toEqual([6, 'make room\nError: disk full\n'])
   })
 
   test('does not touch a folder that is not an earlier export', async () => {
     await mkdir(folder)
     await writeFile(inFolder('mine'), 'x')
-    expect(await tsctl('export', '--to-dir', folder)).toMatch(
+    expect(await tsctl.summary('export --to-dir', folder)).toMatch(
       /^1 .*not empty and is not an earlier export/,
     )
-    expect(await tsctl('export', '--to-dir', inFolder('mine'))).toMatch(/^1 .*is not a folder/)
+    expect(await tsctl.summary('export --to-dir', inFolder('mine'))).toMatch(/^1 .*is not a folder/)
     expect(await readdir(folder)).toEqual(['mine'])
   })
 
   test('leaves the earlier export intact if it fails', async () => {
     await put({ a: '1', b: '2' })
-    await tsctl('export', '--to-dir', folder)
+    await tsctl('export --to-dir', folder)
     await put({ a: '7', b: '8' })
     const open: typeof systemFiles.open = async (file, mode) => {
       if (path.basename(file) === 'b') throw new Error('the disk is full')
       return systemFiles.open(file, mode)
     }
-    const { code } = await run(['export', '--to-dir', folder], {
-      env: { ETCDCTL_ENDPOINTS: server.endpoint },
-      connection: 'real',
-      files: { ...systemFiles, open },
-    })
+    const { code } = await tsctl('export --to-dir', folder, { files: { ...systemFiles, open } })
     expect(code).toBe(1)
-    expect(await tsctl('import', folder)).toBe('0 | 2 written, 0 deleted')
+    expect(await tsctl.summary('import', folder)).toBe('0 | 2 written, 0 deleted')
     expect(await allKeys()).toEqual(['a=1', 'b=2'])
   })
 })
 
 test('a key whose path no system accepts is refused before its folders are planned', async () => {
   await put({ 'app/a': '1', [`app/${'b/'.repeat(200_000)}c`]: '2' })
-  expect(await tsctl('export', 'app', '--to-dir', folder)).toBe(
+  expect(await tsctl.summary('export app --to-dir', folder)).toBe(
     `1 | Error: the key that starts with app/${'b/'.repeat(28)} needs a path of 400001 bytes, ` +
       'but --to-dir supports at most 4096: export the keys to a single file',
   )

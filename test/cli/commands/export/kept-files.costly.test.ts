@@ -2,26 +2,19 @@
 // same.
 import fs from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { isWindows } from '../../../support/programs/other-systems.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 const dir = suiteDir()
 let folder = ''
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 beforeEach(async () => {
   await etcd.deletePrefix({ from: '' })
   for (const key of ['a', 'db', 'db-2', 'db/host', 'db/port']) await etcd.put(key, 'old')

@@ -2,29 +2,24 @@
 // which order, and which are left out.
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const snapshotFile = path.join(import.meta.dirname, '../../../../fixtures/kubernetes/cluster.db')
 
 const dir = suiteDir()
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
   for (const { key, ...object } of shopObjects) {
     const [apiVersion = '', kind = ''] = object.type.split(' ')
     await etcd.put(`/registry/${key}`, JSON.stringify({ apiVersion, kind, ...object.rest }))
   }
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
 })
 
 const metadata = (name: string, uid: string, more = {}) => ({

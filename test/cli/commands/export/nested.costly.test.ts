@@ -3,40 +3,30 @@ import { isUtf8 } from 'node:buffer'
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { displayText } from '../../../../src/cli/output/text/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { anyCharacter } from '../../../support/values/generated-text.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 
-async function tsctl(args: string[], stdin = '') {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const { code, stdout, stderr } = await run(args, { env, connection: 'real', stdin })
-  return { code, stdout: stdout.toString(), stderr }
-}
+const tsctl = createTsctl({ server })
 
 async function setKeys(entries: Iterable<readonly [string | Buffer, string | Buffer]>) {
   await etcd.deletePrefix({ from: '' })
   for (const [key, value] of entries) await etcd.put(key, value)
 }
 
-const exportApp = () => tsctl(['export', '/app', '--nested'])
+const exportApp = () => tsctl('export /app --nested')
 const driftFlags = ['--prune', '--dry-run', '--exit-code']
 const noDrift = { code: 0, stdout: '', stderr: '' }
 
@@ -75,7 +65,9 @@ test.each<[string, string, boolean]>([
   const { stdout } = await exportApp()
   const field = name.split('/').reduce((mapping, it) => mapping[it], parse(stdout))
   expect(field).toEqual(isList ? JSON.parse(value) : value)
-  expect(await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).toEqual(noDrift)
+  expect(await tsctl('import - --to-prefix=/app', ...driftFlags, { stdin: stdout })).toEqual(
+    noDrift,
+  )
 })
 
 test('a list does not make the file look like an export', async () => {
@@ -84,19 +76,21 @@ test('a list does not make the file look like an export', async () => {
     ['/app/keys', '[{"key":"a"}]'],
   ])
   const { stdout } = await exportApp()
-  expect(await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).toEqual(noDrift)
+  expect(await tsctl('import - --to-prefix=/app', ...driftFlags, { stdin: stdout })).toEqual(
+    noDrift,
+  )
 })
 
 test('a key with a lease is left out with a note, and is no drift', async () => {
   await setKeys([['/app/mode', 'live']])
-  const [, lease = ''] = (await tsctl(['lease', 'grant', '600'])).stdout.split(' ')
-  await tsctl(['put', '/app/leader', 'a', '--lease', lease])
+  const [, lease = ''] = (await tsctl('lease grant 600')).stdout.split(' ')
+  await tsctl('put /app/leader a --lease', lease)
   const { stdout, stderr } = await exportApp()
   expect([stdout, stderr]).toEqual([
     'mode: live\n',
     expect.stringContaining('left out /app/leader'),
   ])
-  expect((await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).code).toBe(0)
+  expect((await tsctl('import - --to-prefix=/app', ...driftFlags, { stdin: stdout })).code).toBe(0)
 })
 
 test.each<[string, [string, string | Buffer][], string]>([
@@ -172,7 +166,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
         return [Buffer.concat([Buffer.from(start), ...parts]), value] as const
       })
       await setKeys(entries)
-      const exported = await tsctl(['export', prefix, '--nested', '--separator', separator])
+      const exported = await tsctl('export', prefix, '--nested', '--separator', separator)
       if (exported.code !== 0) {
         const isNamed = (key: Buffer) => exported.stderr.includes(`export ${displayText(key)} with`)
         const namedKey = entries.map(([key]) => key).find(isNamed)
@@ -186,7 +180,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
       await writeFile(file, exported.stdout)
       const flags = ['--to-prefix', prefix, '--separator', separator, ...driftFlags]
       if (prefix.endsWith(separator)) flags.push('--force')
-      const imported = await tsctl(['import', input, ...flags], exported.stdout)
+      const imported = await tsctl('import', input, ...flags, { stdin: exported.stdout })
       expect(imported, exported.stdout).toEqual(noDrift)
     },
   )
@@ -209,8 +203,8 @@ test.each([
   ['count: 1', 'count: 2', 'it has 1 key instead of 2'],
 ])('replacing %j by %j in a YAML export points to --nested', async (from, to, message) => {
   await setKeys([['/app/mode', 'live']])
-  const { stdout } = await tsctl(['export', '/app', '--format=yaml'])
-  const { code, stderr } = await tsctl(['import', '-'], stdout.replace(from, to))
+  const { stdout } = await tsctl('export /app --format=yaml')
+  const { code, stderr } = await tsctl('import -', { stdin: stdout.replace(from, to) })
   expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
   expect(stderr).toMatch(/^(?!.*interrupted).*export --nested/)
 })
@@ -222,6 +216,6 @@ test.each([
   ['yaml', /value: /, 'value: !', 'quote text that starts with !'],
 ])('a broken %s export (%s, %j) names the cause', async (format, from, to, message) => {
   await setKeys([['/app/mode', 'live']])
-  const { stdout } = await tsctl(['export', '/app', '--format', format])
-  expect((await tsctl(['import', '-'], stdout.replace(from, to))).stderr).toContain(message)
+  const { stdout } = await tsctl('export /app --format', format)
+  expect((await tsctl('import -', { stdin: stdout.replace(from, to) })).stderr).toContain(message)
 })

@@ -1,16 +1,13 @@
 // Tests `find --deleted` on a cluster that has compacted the deletions, and on its backup.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
+import { beforeAll, expect, test } from 'vitest'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { type ContextCli, createContextCli, onTerminal } from './context-cli.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 let cli: ContextCli
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
   cli = await createContextCli(cluster)
   const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
   await cluster.put('/app', 'own key') // revision 2
@@ -27,8 +24,6 @@ beforeAll(async () => {
   await cli(`snapshot save ${cluster.dir}/s.db`)
   await cluster.compact()
 })
-
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 const leaseNote = '1 key had a lease and is left out; --include-leased lists such keys\n'
 

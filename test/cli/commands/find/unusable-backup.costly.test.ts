@@ -3,18 +3,16 @@
 
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { type ContextCli, createContextCli } from './context-cli.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 let cli: ContextCli
 /** A time at which the agent was running. */
 let recordedTime = 0
@@ -23,7 +21,6 @@ let recordedTime = 0
 const later = { clock: { ...systemClock, wall: () => systemClock.wall() + 3_600_000 } }
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
   cli = await createContextCli(cluster)
   await cluster.put('/app/old', 'in-snapshot') // revision 2
   await cluster.record(async () => {
@@ -39,8 +36,6 @@ beforeAll(async () => {
     await cluster.delete('/app/new')
   })
 })
-
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 /** Returns the backup's file that contains `text`, and restores that file after the test. */
 async function findFile(extension: string, text: string) {

@@ -1,28 +1,23 @@
 // Tests that `get` reads the rows of a report in batches at one revision.
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { RangeRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { longTimeoutEnv, type RunOptions, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 
 /** The first batch has 1,000 keys. */
 const keys = Array.from({ length: 2500 }, (_, index) => `/j/${String(index).padStart(4, '0')}`)
 const value = JSON.stringify({ state: 'old', log: 'x'.repeat(200) })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
   await Promise.all(keys.map((key) => etcd.put(key, value)))
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
 })
 
 interface GetOptions extends RunOptions {

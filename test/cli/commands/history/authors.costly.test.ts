@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -132,7 +133,7 @@ test('says where to find the users if it can name no author on a running cluster
 test('warns if the field manager of the oldest change cannot be confirmed', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}` }
-  const tsctl = (...args: string[]) => run(args, { env, connection: 'real' })
+  const tsctl = createTsctl({ env })
   const key = '/registry/example.com/gizmos/g'
   const managedFields = [{ manager: 'alice', fieldsV1: { 'f:spec': {} } }]
   const object = {
@@ -143,7 +144,7 @@ test('warns if the field manager of the oldest change cannot be confirmed', asyn
   for (const spec of [{ size: 1 }, {}]) await tsctl('put', key, JSON.stringify({ ...object, spec }))
   const warning = 'such as revision 3) is a guess'
   expect((await tsctl('history', key, '--who')).stderr).not.toContain(warning)
-  await tsctl('compaction', '3')
+  await tsctl('compaction 3')
   expect((await tsctl('history', key, '--who')).stderr).toContain(warning)
 })
 

@@ -1,17 +1,13 @@
 // Tests `import` on files as people have them: each gives the right keys, or an error that names
 // the cause.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { lastLine, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { expect, test } from 'vitest'
+import { lastLine } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = (args: readonly string[], stdin: string | Buffer = '') =>
-  run(['--endpoints', server.endpoint, ...args], { connection: 'real', stdin })
+const tsctl = createTsctl({ server })
 
 const row = (key: string): string => JSON.stringify({ key, value: '1' })
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le')
@@ -49,7 +45,7 @@ test.each<[string, string | Buffer, string]>([
   ['damaged UTF-16', utf16('{"key":"a","value":"\ud800"}'), 'is not valid UTF-16'],
   ['a duplicate below the prefix', `${row('a')}\n${row('/a')}\n`, '/copy/a appears twice'],
 ])('names the cause for %s', async (_name, input, cause) => {
-  const result = await tsctl(['import', '-', '--to-prefix', '/copy'], input)
+  const result = await tsctl('import - --to-prefix /copy', { stdin: input })
   expect([result.code, lastLine(result)]).toEqual([1, expect.stringContaining(cause)])
 })
 
@@ -58,11 +54,11 @@ test.each([
   ['csv', 'CSV'],
   ['table', 'a table'],
 ])('names the output of get -w %s, and one that it reads', async (format, name) => {
-  await tsctl(['put', '/shown/a', '{"url":"db:5432"}'])
-  await tsctl(['put', '/shown/b', 'two: lines\nof text'])
+  await tsctl('put /shown/a {"url":"db:5432"}')
+  await tsctl('put /shown/b', 'two: lines\nof text')
   const importOutput = async (writeOut: string) => {
-    const { stdout } = await tsctl(['get', '/shown/', '--prefix', '-w', writeOut])
-    return tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], stdout)
+    const { stdout } = await tsctl('get /shown/ --prefix -w', writeOut)
+    return tsctl('import - --to-prefix /copy --dry-run', { stdin: stdout })
   }
   expect(lastLine(await importOutput(format))).toMatch(new RegExp(`${name}.*get -w json`))
   expect((await importOutput('json')).shown).toBe('+ /copy/shown/a\n+ /copy/shown/b\n')
@@ -76,21 +72,21 @@ test.each([
   ['{"/app":{"a":1}}', '+ /copy/app/a\n'],
   ['// settings\n{"key":"a"}', '+ /copy/key\n'],
 ])('imports %s below a prefix', async (input, plan) => {
-  const { shown } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
+  const { shown } = await tsctl('import - --to-prefix /copy --dry-run', { stdin: input })
   expect(shown).toBe(plan)
 })
 
 test('refuses output of get -w json that may lack its values', async () => {
   const input = '{"header":{},"kvs":[{"key":"YQ=="}]}'
-  const { code, stderr } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
+  const { code, stderr } = await tsctl('import - --to-prefix /copy --dry-run', { stdin: input })
   expect([code, stderr]).toEqual([1, expect.stringContaining('as after `get --keys-only`')])
 })
 
 test.each(['\n', '\r\n'])('reads a YAML export with the line end %j', async (lineEnd) => {
   for (const value of ['80', 'two\nlines', 'blank lines\n\n\n']) {
-    await tsctl(['put', 'app/a', value])
-    const yaml = `# saved\n${(await tsctl(['export', 'app', '--format', 'yaml'])).stdout}`
-    await tsctl(['import', '-', '--to-prefix', 'copy'], yaml.replaceAll('\n', lineEnd))
-    expect((await tsctl(['get', 'copy/a', '--print-value-only'])).shown).toBe(`${value}\n`)
+    await tsctl('put app/a', value)
+    const yaml = `# saved\n${(await tsctl('export app --format yaml')).stdout}`
+    await tsctl('import - --to-prefix copy', { stdin: yaml.replaceAll('\n', lineEnd) })
+    expect((await tsctl('get copy/a --print-value-only')).shown).toBe(`${value}\n`)
   }
 })

@@ -3,29 +3,22 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { libraryFiles } from '../../../data/documents/library-yaml.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 beforeEach(() => etcd.deletePrefix({ from: '' }))
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 function write(name: string, content: string): string {
   const file = path.join(dir, name)
@@ -79,7 +72,7 @@ describe('the format', () => {
     ['a.json', '{"header":{},"b":1}', [], 'b=1'],
     ['a.yaml', 'a: 1\ns: []', ['--lists=index'], 'a=1'],
   ])('of %s with %j and %j gives %s', async (name, content, flags, keys) => {
-    expect(await tsctl('import', write(name, content), ...flags)).toMatch(/^0 .* deleted$/)
+    expect(await tsctl.summary('import', write(name, content), ...flags)).toMatch(/^0 .* deleted$/)
     expect(await allKeys()).toBe(keys)
   })
 
@@ -96,7 +89,7 @@ describe('the format', () => {
     ['a.yaml', 'A=1', ['--force'], 'A=1', 'pass --format env'],
     ['a.jsonl', '{"a":1}', ['--force'], 'a=1', 'expected JSON Lines'],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
-    expect(await tsctl('import', write(name, content), ...flags)).toContain(warning)
+    expect(await tsctl.summary('import', write(name, content), ...flags)).toContain(warning)
     expect(await allKeys()).toBe(keys)
   })
 
@@ -104,7 +97,7 @@ describe('the format', () => {
     ['yaml', 'A=1', 'expected an object'],
     ['jsonl', '{"a":1}', 'line 1: the key is missing'],
   ])('%s, if it is chosen, rules out %j', async (format, content, cause) => {
-    expect(await tsctl('import', write('a', content), '--format', format)).toContain(cause)
+    expect(await tsctl.summary('import', write('a', content), '--format', format)).toContain(cause)
   })
 
   test.each<[string, string, string]>([
@@ -114,7 +107,7 @@ describe('the format', () => {
     ['a.yaml', '<html><title>Error: 502</title></html>', 'the input is HTML'],
     ['a.json', `{${header},"deleted":1}`, 'only the output of `get -w json`'],
   ])('of %s rules out %j', async (name, content, cause) => {
-    expect(await tsctl('import', write(name, content))).toContain(cause)
+    expect(await tsctl.summary('import', write(name, content))).toContain(cause)
     expect(await allKeys()).toBe('')
   })
 })
@@ -126,8 +119,8 @@ test.each([
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON', 'yaml'],
 ])('the broken JSON in %s, %j, needs --format', async (name, content, cause, format) => {
   const args = ['import', write(name, content)]
-  expect(await tsctl(...args, '--force')).toMatch(RegExp(`^1 .*${cause}.*--format ${format}$`))
-  expect(await tsctl(...args, '--format', format, '--strict')).toBe('0 | 1 written, 0 deleted')
+  expect(await tsctl.summary(args, '--force')).toMatch(RegExp(`^1 .*${cause}.*--format ${format}$`))
+  expect(await tsctl.summary(args, '--format', format, '--strict')).toBe('0 | 1 written, 0 deleted')
 })
 
 const likelyMistakes = [
@@ -152,8 +145,8 @@ test.each(likelyMistakes)(
   'the likely mistake in %s, %j, is refused unless the import has --force',
   async (name, content, cause) => {
     const file = write(name, content)
-    expect([await tsctl('import', file), await allKeys()]).toEqual([forceRefusal, ''])
-    const output = await tsctl('import', file, '--force')
+    expect([await tsctl.summary('import', file), await allKeys()]).toEqual([forceRefusal, ''])
+    const output = await tsctl.summary('import', file, '--force')
     expect(output).toMatch(/^0 \| 1 written, 0 deleted \| Warning: /)
     expect(output).toContain(cause)
   },
@@ -168,10 +161,10 @@ test.each(
   'the likely mistake in %s, %j, is an error for diff, and --force accepts it',
   async (name, content) => {
     const file = write(name, content)
-    expect(await tsctl('diff', '/app', '--to', file)).toEqual(forceRefusal)
-    const output = await tsctl('import', file, '--force')
-    expect(await tsctl('import', file, ...prune('/app'), '--force')).toBe(output)
-    const drift = await tsctl('diff', '--to-prefix=/app', '/app', '--to', file, '--force')
+    expect(await tsctl.summary('diff /app --to', file)).toEqual(forceRefusal)
+    const output = await tsctl.summary('import', file, '--force')
+    expect(await tsctl.summary('import', file, ...prune('/app'), '--force')).toBe(output)
+    const drift = await tsctl.summary('diff --to-prefix=/app /app --to', file, '--force')
     expect(drift).toMatch(/^0 \| Warning: /)
   },
 )
@@ -184,10 +177,12 @@ test('--lists index writes numbered keys, prunes removed items, and agrees with 
   await putAll('/app/servers', '/app/servers/2/url')
   const file = write('a.txt', 'servers:\n- url: a\n- [1.10, null]\n')
   const flags = ['--lists', 'index', '--format', 'yaml']
-  expect(await tsctl('import', file, ...flags, ...prune('/app'))).toBe('0 | 3 written, 2 deleted')
+  expect(await tsctl.summary('import', file, ...flags, ...prune('/app'))).toBe(
+    '0 | 3 written, 2 deleted',
+  )
   expect(await allKeys()).toBe('/app/servers/0/url=a /app/servers/1/0=1.10 /app/servers/1/1=null')
-  expect(await tsctl('diff', '/app', '--to', file, ...flags, '--exit-code')).toBe('0')
-  expect(await tsctl('diff', '/app', '--to', file, '--exit-code')).toMatch(/^7 /)
+  expect(await tsctl.summary('diff /app --to', file, ...flags, '--exit-code')).toBe('0')
+  expect(await tsctl.summary('diff /app --to', file, '--exit-code')).toMatch(/^7 /)
 })
 
 test.each([
@@ -198,9 +193,11 @@ test.each([
 ])('the whole keys of %j are a likely mistake below %s', async (content, prefix) => {
   const file = write('a.yaml', content)
   const cause = 'line \\d: the name ".+" already starts with the prefix'
-  expect(await tsctl('import', file, ...prune(prefix))).toMatch(RegExp(`^1 .*${cause}`))
-  expect(await tsctl('diff', prefix, '--to', file)).toMatch(RegExp(`^1 .*${cause}`))
-  expect(await tsctl('import', file, '--to-prefix', prefix)).toMatch(RegExp(`^1 .*${cause}`))
+  expect(await tsctl.summary('import', file, ...prune(prefix))).toMatch(RegExp(`^1 .*${cause}`))
+  expect(await tsctl.summary('diff', prefix, '--to', file)).toMatch(RegExp(`^1 .*${cause}`))
+  expect(await tsctl.summary('import', file, '--to-prefix', prefix)).toMatch(
+    RegExp(`^1 .*${cause}`),
+  )
 })
 
 test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
@@ -208,7 +205,7 @@ test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
   async (content) => {
     await putAll('/shop/stale')
     const file = write('a.yaml', content)
-    expect(await tsctl('import', file, ...prune('/shop'))).toMatch(/^0 .* 1 deleted$/)
+    expect(await tsctl.summary('import', file, ...prune('/shop'))).toMatch(/^0 .* 1 deleted$/)
   },
 )
 
@@ -220,13 +217,13 @@ test.each([
   const [key, content, result, cause] = row
   await putAll(key)
   const args = ['import', write('a.yaml', content), ...prune('/shop')]
-  expect(await tsctl(...args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}`))
+  expect(await tsctl.summary(args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}`))
   expect(await allKeys()).toBe(`${key}=old`)
-  expect(await tsctl(...args, '--force')).toMatch(/^0 \| 1 written, 1 deleted \| Warning: /)
+  expect(await tsctl.summary(args, '--force')).toMatch(/^0 \| 1 written, 1 deleted \| Warning: /)
   expect(await allKeys()).toBe(result)
   // Once the key exists, the file is known to mean it.
   await putAll(key)
-  expect(await tsctl(...args)).toBe('0 | 0 written, 1 deleted')
+  expect(await tsctl.summary(args)).toBe('0 | 0 written, 1 deleted')
 })
 
 test('whatever a YAML library writes is imported unchanged, also with --prune', async () => {
@@ -235,9 +232,9 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
     if (isPruned) await putAll('/app/stale/key')
     const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
     const args = ['import', write('a.yaml', file.text), ...flags]
-    let output = await tsctl(...args)
+    let output = await tsctl.summary(args)
     if (file.mayBeRefused && output.includes('quote the text (--force'))
-      output = await tsctl(...args, '--force')
+      output = await tsctl.summary(args, '--force')
     if (file.mayBeRefused) output = output.replace(/ \| Warning: .*no-break.*$/, '')
     expect(output).toMatch(/^0 \| \d+ written, \d deleted$/)
     const values: Record<string, string> = {}
@@ -255,8 +252,8 @@ test.each([
 ])('%j prunes the prefix %s only with --force', async (content, prefix) => {
   await putAll(`${prefix}billing/mode`)
   const args = ['import', write('a', content), ...prune(prefix)]
-  expect(await tsctl(...args)).toMatch(/^128 \| Error: .*is a shell variable unset/)
-  expect(await tsctl(...args, '--force')).toBe('0 | 1 written, 1 deleted')
+  expect(await tsctl.summary(args)).toMatch(/^128 \| Error: .*is a shell variable unset/)
+  expect(await tsctl.summary(args, '--force')).toBe('0 | 1 written, 1 deleted')
 })
 
 test.each([
@@ -267,7 +264,7 @@ test.each([
   async (value, lists) => {
     await putAll('/app/web/tls', '/app/web/tls/stale')
     const file = write('a.yaml', `web:\n  port: 1\n  tls: ${value}\n  new: ${value}`)
-    const summary = await tsctl('import', file, '--lists', lists, ...prune('/app'))
+    const summary = await tsctl.summary('import', file, '--lists', lists, ...prune('/app'))
     expect(summary).toBe('0 | 1 written, 1 deleted')
     expect(await allKeys()).toBe('/app/web/port=1 /app/web/tls=old')
     for (const sides of [
@@ -275,7 +272,7 @@ test.each([
       ['/app', '--from'],
       ['/copy', '/app', '--from'],
     ]) {
-      const output = await tsctl('diff', ...sides, file, '--lists', lists, '--exit-code')
+      const output = await tsctl.summary('diff', ...sides, file, '--lists', lists, '--exit-code')
       expect(output).toBe('0')
     }
   },
@@ -286,16 +283,18 @@ test.each(['plain', 'export'])(
   async (kind) => {
     await putAll('/app/mode')
     const folder = path.join(dir, kind)
-    if (kind === 'export') await tsctl('export', '/app', '--to-dir', folder)
+    if (kind === 'export') await tsctl('export /app --to-dir', folder)
     write(`${kind}/mode`, 'old')
     await mkdir(path.join(folder, 'a/shared'), { recursive: true })
     await putAll('/app/a/shared/host')
     const args = ['import', folder, '--files']
-    expect(await tsctl(...args, ...prune('/app'))).toMatch(/^1 .*shared is an empty folder/)
+    expect(await tsctl.summary(args, ...prune('/app'))).toMatch(/^1 .*shared is an empty folder/)
     write(`${kind}/a/shared/.git`, 'gitdir: ..')
-    expect(await tsctl(...args, '--to-prefix', '/app')).toMatch(/^1 .*shared is an empty folder/)
+    expect(await tsctl.summary(args, '--to-prefix', '/app')).toMatch(
+      /^1 .*shared is an empty folder/,
+    )
     write(`${kind}/a/shared/.gitkeep`, '')
-    expect(await tsctl(...args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
+    expect(await tsctl.summary(args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
   },
 )
 
@@ -314,7 +313,7 @@ test.each([
   const all = ['json', 'index']
   // The flag changes only how a list is read.
   for (const lists of repetitions({ always: content.includes('[') ? all : ['json'], all })) {
-    const output = await tsctl('import', file, '--lists', lists, ...prune('/app'))
+    const output = await tsctl.summary('import', file, '--lists', lists, ...prune('/app'))
     expect(output).toMatch(isError ? /^1 .*only an error message/ : /^0 /)
   }
 })
@@ -324,11 +323,11 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
   for (const name of ['.htpasswd', '.well-known/s', 'a']) write(`dots/${name}`, 'new')
   const folder = path.join(dir, 'dots')
   const keys = '/f/.htpasswd, /f/.well-known/s'
-  expect(await tsctl('import', folder, '--files', ...prune('/f'))).toBe(
+  expect(await tsctl.summary('import', folder, '--files', ...prune('/f'))).toBe(
     `0 | 1 written, 1 deleted | files named .* or *~ are ignored, so these keys are not pruned: ${keys}`,
   )
   for (const side of ['--to', '--from']) {
-    expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code', '--force')).toBe(
+    expect(await tsctl.summary('diff /f', side, folder, '--files', '--exit-code', '--force')).toBe(
       `0 | files named .* or *~ are ignored, so these keys are not compared: ${keys}`,
     )
   }
@@ -336,7 +335,7 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
 
 test('a file name in decomposed form gets a warning', async () => {
   const folder = path.dirname(write('nfd/e\u0301', '1'))
-  expect(await tsctl('import', folder, '--files')).toMatch(/^0 .*decomposed Unicode/)
+  expect(await tsctl.summary('import', folder, '--files')).toMatch(/^0 .*decomposed Unicode/)
   expect(await allKeys()).toBe('\u00e9=1')
 })
 
@@ -344,30 +343,39 @@ test('a Git LFS pointer is a likely mistake', async () => {
   const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 1\n`
   const file = write('lfs/a.properties', pointer)
   for (const input of [[file], [path.dirname(file), '--files']]) {
-    expect(await tsctl('import', ...input, ...prune('/app'))).toMatch(/^1 .*Git LFS pointer/)
-    expect(await tsctl('import', ...input, '--force')).toMatch(/^0 .*Git LFS pointer/)
+    expect(await tsctl.summary('import', ...input, ...prune('/app'))).toMatch(
+      /^1 .*Git LFS pointer/,
+    )
+    expect(await tsctl.summary('import', ...input, '--force')).toMatch(/^0 .*Git LFS pointer/)
   }
 })
 
 test('--separator with JSON Lines and a prefix is a likely mistake', async () => {
   const file = write('a.jsonl', '{"key":"a","value":"1"}')
   const args = ['import', file, '--separator', '.']
-  expect(await tsctl(...args, ...prune('app'))).toMatch(/^1 .*--separator does not apply/)
-  expect(await tsctl(...args, '--to-prefix', 'app', '--force')).toMatch(
+  expect(await tsctl.summary(args, ...prune('app'))).toMatch(/^1 .*--separator does not apply/)
+  expect(await tsctl.summary(args, '--to-prefix', 'app', '--force')).toMatch(
     /^0 .*--separator does not apply/,
   )
-  expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
+  expect(await tsctl.summary(args)).toBe('0 | 1 written, 0 deleted')
   expect(await allKeys()).toBe('a=1 app/a=1')
-  expect(await tsctl('diff', 'b', '--to', file, '--file-prefix', 'app')).toContain(
+  expect(await tsctl.summary('diff b --to', file, '--file-prefix', 'app')).toContain(
     'is "app/", but the requested prefix',
   )
 })
 
 test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j', async (flags) => {
-  const [, lease = ''] = /lease (\w+)/.exec(await tsctl('lease', 'grant', '600')) ?? []
-  await tsctl('put', '/app/a', '1', '--lease', lease)
+  const [, lease = ''] = /lease (\w+)/.exec(await tsctl.summary('lease grant 600')) ?? []
+  await tsctl('put /app/a 1 --lease', lease)
   const importValue = async (value: number, ...more: string[]) =>
-    tsctl('import', write('a.yaml', `a: ${value}`), '--to-prefix', '/app', ...flags, ...more)
+    tsctl.summary(
+      'import',
+      write('a.yaml', `a: ${value}`),
+      '--to-prefix',
+      '/app',
+      ...flags,
+      ...more,
+    )
   expect(await importValue(1)).toMatch(
     /^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/,
   )
@@ -387,13 +395,13 @@ test.each([
   ],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', write(name, content), '--dry-run']
-  expect(await tsctl(...args)).toMatch(RegExp(`^1 \\| Error: .*${cause}.*--force`))
-  expect(await tsctl(...args, '--force')).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
+  expect(await tsctl.summary(args)).toMatch(RegExp(`^1 \\| Error: .*${cause}.*--force`))
+  expect(await tsctl.summary(args, '--force')).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
 })
 
 test('auth import reads broken JSON as YAML only from a .yaml file', async () => {
   const importAs = (name: string) =>
-    tsctl('auth', 'import', write(name, '{"roles": {a: []}}'), '--dry-run', '--force')
+    tsctl.summary('auth import', write(name, '{"roles": {a: []}}'), '--dry-run', '--force')
   expect(await importAs('a.json')).toMatch(/^1 .*invalid JSON/)
   expect(await importAs('a.yaml')).toMatch(/^0 .*role a/)
 })

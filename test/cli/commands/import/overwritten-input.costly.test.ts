@@ -2,21 +2,17 @@
 import { writeFileSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { beforeWrites } from '../../../support/cli/before-writes.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
-const tsctl = liveTsctl(() => server)
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
-beforeEach(() => tsctl('del', 'p/', '--prefix', '--yes'))
+const tsctl = createTsctl({ server })
+beforeEach(() => tsctl.summary('del p/ --prefix --yes'))
 
 /** Overwrites `file` with `text` when the import begins to write. */
 async function importWhileOverwriting(
@@ -53,8 +49,8 @@ test.each([
     1,
     `Error: ${file} was changed while it was read`,
   ])
-  expect(await tsctl('get', 'p/', '--prefix', '--count-only')).toBe('0 | 4096')
-  expect(await tsctl('get', 'p/', '--prefix', '--print-value-only')).not.toContain('3')
+  expect(await tsctl.summary('get p/ --prefix --count-only')).toBe('0 | 4096')
+  expect(await tsctl.summary('get p/ --prefix --print-value-only')).not.toContain('3')
 })
 
 test('import fails if a file of its folder is overwritten', async () => {
@@ -69,5 +65,5 @@ test('import fails if a file of its folder is overwritten', async () => {
     1,
     `Error: ${file} was changed while it was read`,
   ])
-  expect(await tsctl('get', 'p/port')).toBe('0')
+  expect(await tsctl.summary('get p/port')).toBe('0')
 })

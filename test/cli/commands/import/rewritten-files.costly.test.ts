@@ -1,20 +1,19 @@
 // Tests `import` of exports and of `get -w json` that a program such as jq or yq has saved again.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import * as yaml from 'yaml'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const original = { '/app/a': '1', '/app/empty': '', '/app/名前': '{"keys": [1], "end": 1}\n' }
 
-let server: EmbeddedServer
+const server = suiteServer()
 const saved: Record<string, object[]> = {}
 
-const tsctl = (line: string, stdin = '') =>
-  run(line.split(' '), { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint }, stdin })
-const output = async (line: string) => `${(await tsctl(line)).stdout}`
+const tsctl = createTsctl({ server })
+const output = async (line: string) => (await tsctl(line)).stdout
 const parseLines = (text: string) =>
   text
     .split('\n')
@@ -23,19 +22,19 @@ const parseLines = (text: string) =>
 const toLines = (items: object[]) => items.map((it) => `${JSON.stringify(it)}\n`).join('')
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  await tsctl('import -', toLines(Object.entries(original).map(([key, value]) => ({ key, value }))))
+  await tsctl('import -', {
+    stdin: toLines(Object.entries(original).map(([key, value]) => ({ key, value }))),
+  })
   saved.jsonl = parseLines(await output('export /app'))
   saved.yaml = [yaml.parse(await output('export /app --format yaml'))]
   saved.nested = [yaml.parse(await output('export /app --nested'))]
   saved.get = parseLines(await output('get /app/ --prefix -w json'))
   saved.items = saved.get[0].kvs
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 async function importText(text: string, flags = '') {
   await tsctl('del ! --from-key')
-  const { code, stderr } = await tsctl(`import - --strict=all${flags}`, text)
+  const { code, stderr } = await tsctl(`import - --strict=all${flags}`, { stdin: text })
   const rows = parseLines(await output('get ! --from-key -w jsonl'))
   return { code, stderr, keys: Object.fromEntries(rows.map(({ key, value }) => [key, value])) }
 }
@@ -122,16 +121,19 @@ describe.each([
 
   test('empties a live value only with --force', async () => {
     await importText(toLines(saved.jsonl))
-    const { code, stderr } = await tsctl('import -', dump())
+    const { code, stderr } = await tsctl('import -', { stdin: dump() })
     expect([code, await readValue()]).toEqual([1, '1\n'])
     expect(stderr).toMatch(/--keys-only.*--force/)
-    expect([(await tsctl('import - --force', dump())).code, await readValue()]).toEqual([0, '\n'])
+    expect([(await tsctl('import - --force', { stdin: dump() })).code, await readValue()]).toEqual([
+      0,
+      '\n',
+    ])
   })
 })
 
 test('a dump that has other values may empty a live value in strict mode', async () => {
   await tsctl('put /app/empty full')
-  const { code } = await tsctl('import - --strict=all', toLines([{ kvs: saved.items }]))
+  const { code } = await tsctl('import - --strict=all', { stdin: toLines([{ kvs: saved.items }]) })
   expect([code, await output('get /app/empty --print-value-only')]).toEqual([0, '\n'])
 })
 
@@ -147,7 +149,7 @@ test.each([
   'header: {cluster_id: 1, member_id: 2}',
 ])('--prune refuses %s', async (text) => {
   await tsctl('put /app/a 1')
-  const { code, stderr } = await tsctl('import - --to-prefix /app --prune --yes', text)
+  const { code, stderr } = await tsctl('import - --to-prefix /app --prune --yes', { stdin: text })
   expect([code, stderr]).toEqual([1, expect.stringMatching(/(no|any) keys/)])
   expect(await output('get /app/a')).toBe('/app/a\n1\n')
 })
@@ -309,14 +311,17 @@ test('a list of keys that has lost its origin needs --force', async () => {
   for (const documents of [[{ keys }], [{ prefix, keys }], [{ kvs }], kvs, [entries], [consul]]) {
     const stderr = expect.stringMatching(/looks like a filtered export|look like the base64/)
     for (const flags of ['', ' --to-prefix /app --prune --yes'])
-      expect(await tsctl(`import -${flags}`, toLines(documents))).toMatchObject({ code: 1, stderr })
-    expect((await tsctl('import - --force', toLines(documents))).code).toBe(0)
+      expect(await tsctl(`import -${flags}`, { stdin: toLines(documents) })).toMatchObject({
+        code: 1,
+        stderr,
+      })
+    expect((await tsctl('import - --force', { stdin: toLines(documents) })).code).toBe(0)
   }
 })
 
 test('--prune does not replace keys with a list of them beside other fields', async () => {
   await importText(toLines(saved.jsonl))
-  const prune = (text: string) => tsctl('import - --to-prefix /app --prune --yes', text)
+  const prune = (text: string) => tsctl('import - --to-prefix /app --prune --yes', { stdin: text })
   const stderr = expect.stringMatching(/would replace .* looks like a filtered export/)
   const text = toLines([{ cluster: 'prod', keys: saved.yaml[0].keys }])
   expect(await prune(text)).toMatchObject({ code: 1, stderr })
@@ -333,5 +338,5 @@ test.each([
   toLines([{ key: 'blog', value: 'true' }]),
   toLines(['a0b1a0b1', '9f3c41d2', '7be0a655'].map((key) => ({ key, value: 'true' }))),
 ])('%j only resembles such a list', async (text) => {
-  expect(await tsctl('import -', text)).toMatchObject({ code: 0, stderr: '' })
+  expect(await tsctl('import -', { stdin: text })).toMatchObject({ code: 0, stderr: '' })
 })

@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../../src/sdk/test-server/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { queueKeys, waitForQueueLength } from '../queue-keys.js'
@@ -15,8 +15,8 @@ async function startOutage(line: string) {
   const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
   onTestFinished(() => proxy[Symbol.asyncDispose]())
   const queue = { name: 'q', env: { ETCDCTL_ENDPOINTS: server.endpoint } }
-  const tsctl = (...args: string[]) => run(args, { env: queue.env, connection: 'real' })
-  await tsctl('put', 'q/0', 'holder')
+  const tsctl = createTsctl({ env: queue.env })
+  await tsctl('put q/0 holder')
   const clock = new AdvancingClock(systemClock)
   const waiter = liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...line.split(' ')], {}, { clock })
   await waitForQueueLength(2, queue)

@@ -1,6 +1,6 @@
 // Tests `member remove HOST --if-present` on real clusters.
 import { describe, expect, test } from 'vitest'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { longElectionTimeoutFlag, waitForLeader } from '../../../support/servers/cluster.js'
 import { startCluster } from '../../../support/servers/embedded-cluster.js'
@@ -16,8 +16,7 @@ for (const program of ['tsctl', 'etcd'] as const)
       await using cluster = await startCluster({ programs: [program, program, program], flags })
       const leader = await waitForLeader(cluster.members)
       const [follower, retired] = cluster.members.filter((it) => it !== leader)
-      const tsctl = (line: string) =>
-        run([...line.split(' '), '--endpoints', follower.endpoint], { connection: 'real' })
+      const tsctl = createTsctl({ server: follower })
       await retired.stop()
       const peerUrl = retired.peerUrl.replace('127.0.0.1', 'localhost')
       await tsctl(`member update ${retired.name} --peer-urls ${peerUrl}`)
@@ -29,7 +28,7 @@ for (const program of ['tsctl', 'etcd'] as const)
       const second = await tsctl('member remove localhost --if-present')
       expect([second.code, second.shown]).toEqual([0, expect.stringMatching(/nothing to remove/)])
 
-      const names = `${(await tsctl('member list --columns name')).stdout}`.trim().split('\n')
+      const names = (await tsctl('member list --columns name')).stdout.trim().split('\n')
       expect(names.sort()).toEqual([leader.name, follower.name].sort())
     })
   })

@@ -16,55 +16,55 @@ const clientOf =
   }
 
 describeOnBothServers({}, (server) => {
-  const tsctl = clientOf(() => ({ ETCDCTL_ENDPOINTS: `127.0.0.1:${server().port}` }))
+  const outputOf = clientOf(() => ({ ETCDCTL_ENDPOINTS: `127.0.0.1:${server().port}` }))
 
   test('twenty clients change one leased key at once, and nothing is lost', async () => {
     const ids = Array.from({ length: 20 }, (_, id) => id)
     const fieldsOf = (value: number) => Object.fromEntries(ids.map((id) => [`f${id}`, value]))
-    await tsctl(`put k ${JSON.stringify({ ...fieldsOf(0), list: [] })} --ttl 1h`)
-    const lease = await tsctl('get k --columns lease')
-    await Promise.all(ids.map((id) => tsctl(`put k --set f${id}=1 --set list[]:=${id}`)))
-    const { list, ...fields } = JSON.parse(await tsctl('get k --raw'))
+    await outputOf(`put k ${JSON.stringify({ ...fieldsOf(0), list: [] })} --ttl 1h`)
+    const lease = await outputOf('get k --columns lease')
+    await Promise.all(ids.map((id) => outputOf(`put k --set f${id}=1 --set list[]:=${id}`)))
+    const { list, ...fields } = JSON.parse(await outputOf('get k --raw'))
     expect([fields, list.sort((a, b) => a - b)]).toEqual([fieldsOf(1), ids])
-    expect(await tsctl('get k --columns version,lease')).toBe(`21\t${lease}`)
-    await tsctl(`lease revoke ${lease}`)
-    await tsctl('put k --set f0=2', 7)
+    expect(await outputOf('get k --columns version,lease')).toBe(`21\t${lease}`)
+    await outputOf(`lease revoke ${lease}`)
+    await outputOf('put k --set f0=2', 7)
   })
 
   test('a user needs to read and to write the key, and nothing else', async () => {
-    await tsctl('put /app/db {"password":"old-secret"} --ttl 1h')
-    const leases = await tsctl('lease list')
+    await outputOf('put /app/db {"password":"old-secret"} --ttl 1h')
+    const leases = await outputOf('lease list')
     for (const name of ['read', 'write', 'readwrite']) {
-      await tsctl(`role add ${name}`)
-      await tsctl(`role grant-permission ${name} ${name} /app/db`)
-      await tsctl(`user add ${name}:pw`)
-      await tsctl(`user grant-role ${name} ${name}`)
+      await outputOf(`role add ${name}`)
+      await outputOf(`role grant-permission ${name} ${name} /app/db`)
+      await outputOf(`user add ${name}:pw`)
+      await outputOf(`user grant-role ${name} ${name}`)
     }
     for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
-      await tsctl(line)
+      await outputOf(line)
     for (const name of ['read', 'write']) {
-      const output = await tsctl(`put /app/db --set password=new --ttl 1h --user ${name}:pw`, 1)
+      const output = await outputOf(`put /app/db --set password=new --ttl 1h --user ${name}:pw`, 1)
       expect(output).toBe('Error: etcdserver: permission denied')
     }
-    await tsctl('put /app/db text --ttl 1h --user read:pw', 1)
-    expect(await tsctl('lease list --user root:pw')).toBe(leases)
-    await tsctl('put /app/db --set password=new --user readwrite:pw')
-    expect(await tsctl('get /app/db --columns value,version,lease --user root:pw')).toBe(
+    await outputOf('put /app/db text --ttl 1h --user read:pw', 1)
+    expect(await outputOf('lease list --user root:pw')).toBe(leases)
+    await outputOf('put /app/db --set password=new --user readwrite:pw')
+    expect(await outputOf('get /app/db --columns value,version,lease --user root:pw')).toBe(
       `{"password":"new"}\t2\t${leases.split('\n')[1]}`,
     )
   })
 })
 
 async function expectChangeWithTls({ port }: { port: number }): Promise<void> {
-  const tsctl = clientOf(() => ({
+  const outputOf = clientOf(() => ({
     ETCDCTL_ENDPOINTS: `https://127.0.0.1:${port}`,
     ETCDCTL_CACERT: serverTlsFiles.ca,
     ETCDCTL_CERT: tlsFixture('client.crt'),
     ETCDCTL_KEY: tlsFixture('client.key'),
   }))
-  await tsctl('put k {"a":1,"b":2}')
-  await tsctl('put k --set a=2 --unset b')
-  expect(await tsctl('get k --raw')).toBe('{"a":2}')
+  await outputOf('put k {"a":1,"b":2}')
+  await outputOf('put k --set a=2 --unset b')
+  expect(await outputOf('get k --raw')).toBe('{"a":2}')
 }
 
 test('it works with TLS and a client certificate on the bundled server', async () => {

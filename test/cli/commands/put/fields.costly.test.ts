@@ -1,40 +1,33 @@
 // Tests `put --set` and `--unset` on a server: the transaction, its retries, leases and guards.
 import { Readable } from 'node:stream'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { findLacking, isMisreadTxn } from '../../../../src/connection/kine/kine.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { jsonObject } from '../../../support/values/kubernetes-objects.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = liveTsctl(() => server)
-const read = async (column: string) => (await tsctl('get', 'k', '--columns', column)).slice(4)
+const tsctl = createTsctl({ server })
+const read = async (column: string) => (await tsctl.summary('get k --columns', column)).slice(4)
 const listLeases = async (): Promise<string[]> =>
-  (await tsctl('lease', 'list')).split('\n').slice(1)
+  (await tsctl.summary('lease list')).split('\n').slice(1)
 
 const initial = '{"a":1,"b":"old-secret"}'
 
 beforeEach(async () => {
-  for (const id of await listLeases()) await tsctl('lease', 'revoke', id)
-  await tsctl('put', 'k', initial)
+  for (const id of await listLeases()) await tsctl('lease revoke', id)
+  await tsctl('put k', initial)
 })
 
 const put = (flags: string, options: RunOptions = {}) =>
-  run(['put', 'k', `--endpoints=${server.endpoint}`, ...flags.split(' ')], {
-    connection: 'real',
-    ...options,
-  })
+  tsctl('put k', ...flags.split(' '), options)
 
 /** Runs `put` on a real connection. Before each transaction, another client may act. */
 async function putWithRival(
@@ -68,7 +61,7 @@ async function putWithRival(
   return { ...result, calls }
 }
 
-const rivalPuts = (value: string) => () => tsctl('put', 'k', value)
+const rivalPuts = (value: string) => () => tsctl.summary('put k', value)
 
 test('the flags apply in their order, in one write', async () => {
   const version = Number(await read('version'))
@@ -80,7 +73,7 @@ test('the flags apply in their order, in one write', async () => {
 })
 
 test('if one flag is refused, none is written', async () => {
-  expect(await tsctl('put', 'k', '--set', 'a=2', '--set', 'c=3')).toBe(
+  expect(await tsctl.summary('put k --set a=2 --set c=3')).toBe(
     '1 | Error: nothing written: --set "c": there is no field "c"; to add the field, use --set c:=JSON',
   )
   expect(await read('value')).toBe(initial)
@@ -105,15 +98,15 @@ test('--unset of a missing field warns once, and --strict refuses it', async () 
 })
 
 test('--prev-kv and the formats print what they do for any put', async () => {
-  expect(await tsctl('put', 'k', '--set', 'a=2', '--prev-kv')).toBe(`0 | OK\nk\n${initial}`)
-  const { header } = JSON.parse(`${(await put('--set a=3 -w json')).stdout}`)
+  expect(await tsctl.summary('put k --set a=2 --prev-kv')).toBe(`0 | OK\nk\n${initial}`)
+  const { header } = JSON.parse((await put('--set a=3 -w json')).stdout)
   expect(`${header.revision}`).toBe(await read('modRevision'))
 })
 
 test('a missing key exits with 7, also if it is deleted before the write', async () => {
-  const { code, stderr } = await putWithRival('--set a=2', [() => tsctl('del', 'k')])
+  const { code, stderr } = await putWithRival('--set a=2', [() => tsctl.summary('del k')])
   expect([code, stderr]).toEqual([7, 'Error: nothing written: "k" does not exist\n'])
-  expect(await tsctl('put', 'k', '--set', 'a:=2')).toMatch(/^7 .* does not exist$/)
+  expect(await tsctl.summary('put k --set a:=2')).toMatch(/^7 .* does not exist$/)
 })
 
 test.each([
@@ -124,7 +117,7 @@ test.each([
   ['a: 1\n', /"k" is YAML.*; change it with `tsctl --endpoints \S+ edit k`/],
   ['{"a":1,"b":"\udcff"}', /is not text/],
 ])('the value %j is refused', async (value, message) => {
-  await tsctl('put', 'k', value)
+  await tsctl('put k', value)
   const { code, stderr } = await put('--set a=2')
   expect([code, stderr]).toEqual([1, expect.stringMatching(message)])
 })
@@ -132,9 +125,9 @@ test.each([
 test('a Kubernetes object is refused as in edit', async () => {
   const key = '/registry/configmaps/default/app'
   await tsctl('put', key, jsonObject('v1 ConfigMap', 'app'))
-  const refusal = await tsctl('put', key, '--set', 'kind=Secret')
+  const refusal = await tsctl.summary('put', key, '--set', 'kind=Secret')
   expect(refusal).toMatch(/^1 .*kubectl edit configmap app/)
-  expect(refusal).toBe(await tsctl('edit', key))
+  expect(refusal).toBe(await tsctl.summary('edit', key))
 })
 
 test('a conflict is retried with the value that the transaction has read', async () => {
@@ -149,7 +142,7 @@ test('the retries end with --command-timeout', async () => {
   let skippedMs = 0
   const clock = { ...systemClock, now: () => systemClock.now() + skippedMs }
   async function slowRival() {
-    await tsctl('put', 'k', initial)
+    await tsctl('put k', initial)
     skippedMs += 2 * 60_000
   }
   const rivals = [rivalPuts(initial), slowRival]
@@ -160,8 +153,8 @@ test('the retries end with --command-timeout', async () => {
 
 test('a false condition exits with 7, also if a rival has made it false', async () => {
   const revision = await read('modRevision')
-  expect(await tsctl('put', 'k', '--set', 'c=2', '--if-rev', '1')).toBe(
-    await tsctl('put', 'k', 'v', '--if-rev', '1'),
+  expect(await tsctl.summary('put k --set c=2 --if-rev 1')).toBe(
+    await tsctl.summary('put k v --if-rev 1'),
   )
   expect((await put('--set a=2 --if-value {}')).code).toBe(7)
   expect((await putWithRival(`--set a=2 --if-rev ${revision}`, [rivalPuts(initial)])).code).toBe(7)
@@ -202,7 +195,7 @@ test('the key keeps its lease, unless a flag decides the lease', async () => {
 })
 
 test('the key keeps a lease that a rival has given it', async () => {
-  await putWithRival('--set a=2', [() => tsctl('put', 'k', initial, '--ttl', '1h')])
+  await putWithRival('--set a=2', [() => tsctl.summary('put k', initial, '--ttl', '1h')])
   expect([await read('value.a'), await listLeases()]).toEqual(['2', [await read('lease')]])
 })
 
@@ -217,7 +210,7 @@ test('for a key without a lease, the transaction has a form that kine executes',
   await using proxy = await startDroppingProxy(server.endpoint)
   const requests: Buffer[] = []
   proxy.choose = (method, request) => void (method === 'Txn' && requests.push(request.subarray(5)))
-  await run(['put', 'k', '--set=a=2', `--endpoints=${proxy.endpoint}`], { connection: 'real' })
+  await tsctl('put k --set=a=2', { server: proxy })
   expect(findLacking('/etcdserverpb.KV/Txn', requests[0])).toBeUndefined()
   expect(isMisreadTxn(requests[0])).toBe(false)
 })

@@ -1,17 +1,14 @@
 // Tests `rollback --deleted`, and the question before `rollback --from` overwrites a value.
 import { writeFile } from 'node:fs/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
+import { beforeAll, expect, test } from 'vitest'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { type ContextCli, createContextCli, onTerminal } from '../find/context-cli.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 let cli: ContextCli
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
   cli = await createContextCli(cluster)
   const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
   await cluster.put('/leased/a', 'x', ID) // revision 2
@@ -27,8 +24,6 @@ beforeAll(async () => {
   })
   await cluster.compact()
 })
-
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 const valuesOf = async (prefix: string): Promise<string> =>
   (await cli(`get --prefix ${prefix}`)).stdout.trim().replaceAll('\n', ' ')

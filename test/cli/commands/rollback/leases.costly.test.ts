@@ -1,30 +1,17 @@
 // Tests `--leases keep`, which puts keys back on the leases that they had.
 import { writeFile } from 'node:fs/promises'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { expect, test } from 'vitest'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 
-beforeAll(async () => {
-  cluster = await startBackedUpCluster()
-})
-
-afterAll(() => cluster[Symbol.asyncDispose]())
-
-async function cli(line: string, options: RunOptions = {}) {
-  const env = { ETCDCTL_ENDPOINTS: cluster.endpoint, XDG_STATE_HOME: cluster.dir, NO_COLOR: '1' }
-  const { code, stdout, stderr } = await run(line.split(' '), {
-    env,
-    connection: 'real',
-    ...options,
-  })
-  return { code, stdout: String(stdout), stderr }
-}
+const tsctl = createTsctl(() => ({
+  server: cluster,
+  env: { XDG_STATE_HOME: cluster.dir, NO_COLOR: '1' },
+}))
 
 async function putLeased(key: string): Promise<string> {
   const { ID } = await cluster.connection.lease.leaseGrant({ TTL: '600' })
@@ -41,11 +28,11 @@ test.each([
   ['/compacted/', true],
 ])('the printed undo of %s keeps live leases and names the other keys', async (prefix, compact) => {
   const [live, ended] = [await putLeased(`${prefix}live`), await putLeased(`${prefix}ended`)]
-  const deletion = await cli(`del ${prefix} --prefix`, { terminal: { columns: 120 } })
+  const deletion = await tsctl(`del ${prefix} --prefix`, { terminal: { columns: 120 } })
   await revoke(ended)
   if (compact) await cluster.compact()
   const [, undo = ''] = /undo: tsctl --endpoints \S+ (.*)/.exec(deletion.stderr) ?? []
-  expect(await cli(undo)).toEqual({
+  expect(await tsctl(undo)).toEqual({
     code: 0,
     stdout: '1 written, 0 deleted\n',
     stderr: `1 key is skipped because its lease has ended: ${prefix}ended; to write such keys without a lease, use --leases drop\n`,
@@ -58,10 +45,10 @@ test('a rollback suggests only the rules that write the key', async () => {
   const { header } = await cluster.connection.kv.range({ key: Buffer.from('/advice/k') })
   await cluster.delete('/advice/k')
   const line = `rollback /advice/ --from ${header?.revision}`
-  expect((await cli(line)).stderr).toContain('--leases keep')
+  expect((await tsctl(line)).stderr).toContain('--leases keep')
   await revoke(lease)
-  expect((await cli(line)).stderr.match(/--leases \w+/g)).toEqual(['--leases drop'])
-  expect((await cli(`${line} --leases drop`)).code).toBe(0)
+  expect((await tsctl(line)).stderr.match(/--leases \w+/g)).toEqual(['--leases drop'])
+  expect((await tsctl(`${line} --leases drop`)).code).toBe(0)
   expect(await leaseOf('/advice/k')).toBe('0')
 })
 
@@ -69,7 +56,7 @@ test('--deleted does not count an expired key as another deletion', async () => 
   await revoke(await putLeased('/deleted/expired'))
   const lease = await putLeased('/deleted/live')
   await cluster.delete('/deleted/live')
-  expect((await cli('rollback /deleted/ --deleted --leases keep')).code).toBe(0)
+  expect((await tsctl('rollback /deleted/ --deleted --leases keep')).code).toBe(0)
   expect(await leaseOf('/deleted/live')).toBe(lease)
 })
 
@@ -81,7 +68,7 @@ test('a lease that ends after the plan was made costs only its own keys', async 
   const authStatus = () => revoke(ending).then(() => cluster.connection.auth.authStatus())
   const connection = () => ({ ...cluster.connection, auth: { authStatus }, close: async () => {} })
   const line = `rollback /race/ --from ${revision} --leases keep --exit-code`
-  expect(await cli(line, { connection })).toMatchObject({
+  expect(await tsctl(line, { connection })).toMatchObject({
     code: 7,
     stdout: '1 written, 0 deleted\n',
     stderr: expect.stringContaining('its lease has ended: /race/ending'),
@@ -94,9 +81,9 @@ test('it is accepted within a cluster and from its backup, and refused otherwise
   const lease = await putLeased('/from/a')
   await cluster.record(async () => {})
   const file = `${cluster.dir}/export.jsonl`
-  await writeFile(file, (await cli('export /from/')).stdout)
+  await writeFile(file, (await tsctl('export /from/')).stdout)
   for (const [index, source] of [cluster.folder, `http://${cluster.endpoint}`].entries()) {
-    await cli(`copy /from /to${index} --from ${source} --leases keep`)
+    await tsctl(`copy /from /to${index} --from ${source} --leases keep`)
     expect(await leaseOf(`/to${index}/a`), source).toBe(lease)
   }
   const refused = [
@@ -108,6 +95,6 @@ test('it is accepted within a cluster and from its backup, and refused otherwise
   ]
   for (const line of refused) {
     const refusal = { code: 1, stderr: expect.stringContaining('kept only within one cluster') }
-    expect(await cli(`${line} --leases keep`), line).toMatchObject(refusal)
+    expect(await tsctl(`${line} --leases keep`), line).toMatchObject(refusal)
   }
 })

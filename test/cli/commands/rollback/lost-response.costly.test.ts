@@ -1,37 +1,22 @@
 // Tests plans behind a proxy that loses a request or a response. The printed undo must restore
 // every key that the plan changed, and nothing that another client wrote.
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type Run, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import {
-  type Drop,
-  type DroppingProxy,
-  startDroppingProxy,
-} from '../../../support/network/dropping-proxy.js'
+import { type Drop, startDroppingProxy } from '../../../support/network/dropping-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 import { withMember } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let proxy: DroppingProxy
+const server = suiteServer()
+const proxy = suiteResource(() => startDroppingProxy(server.endpoint))
 const folder = suiteDir()
 
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  proxy = await startDroppingProxy(server.endpoint)
-})
-afterAll(async () => {
-  await proxy[Symbol.asyncDispose]()
-  await server[Symbol.asyncDispose]()
-})
-
-async function direct(args: readonly string[], stdin = ''): Promise<string> {
-  const result = await run(['--endpoints', server.endpoint, ...args], { connection: 'real', stdin })
-  expect(result.code, result.stderr).toBe(0)
-  return result.stdout.toString()
-}
+const tsctl = createTsctl({ server })
 
 const throughProxy = (args: readonly string[]): Promise<Run> =>
   run(['--endpoints', proxy.endpoint, ...args, '--yes'], {
@@ -48,7 +33,7 @@ async function undo({ stderr }: Run, code = 0): Promise<void> {
   expect(result.code, result.stderr).toBe(code)
 }
 
-const dump = (): Promise<string> => direct(['get', '', '--prefix'])
+const dump = (): Promise<string> => tsctl.ok("get '' --prefix")
 
 const putsOf = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, index) => ({
@@ -77,7 +62,7 @@ const readStride = repetitions({ always: 12, all: 1 })
 test.each(['request', 'response'] as const)(
   'a plan is undone completely, whichever %s is lost',
   async (what) => {
-    await direct(['put', 'one/000', 'new'])
+    await tsctl.ok('put one/000 new')
     const before = await dump()
     /** For each call of the latest run, whether it writes. */
     let calls = [false]
@@ -117,13 +102,13 @@ test.each(repetitions({ always: copies.slice(0, 2), all: [...copies] }))(
   async (prefix, what, code) => {
     const before = await dump()
     const key = `${prefix}/228`
-    dropWritesOf(key, { what, meanwhile: () => direct(['put', key, 'theirs']) })
+    dropWritesOf(key, { what, meanwhile: () => tsctl.ok('put', key, 'theirs') })
     const result = await throughProxy(['copy', 'many', prefix])
     expect(result.code, result.stderr).toBe(code)
     // After a lost response, the copy has written the key, and the undo cannot revert that.
     await undo(result, what === 'response' ? 7 : 0)
-    expect(await direct(['get', key])).toBe(`${key}\ntheirs\n`)
-    await direct(prefix === 'old' ? ['put', key, 'value of old'] : ['del', key])
+    expect(await tsctl.ok('get', key)).toBe(`${key}\ntheirs\n`)
+    await tsctl.ok(prefix === 'old' ? ['put', key, 'value of old'] : ['del', key])
     expect(await dump()).toBe(before)
   },
 )
@@ -131,26 +116,21 @@ test.each(repetitions({ always: copies.slice(0, 2), all: [...copies] }))(
 test.each(['none', 'another'])(
   'a key with the planned value and a foreign lease is a conflict, if the planned lease is %s',
   async (planned) => {
-    const grant = async () => (await direct(['lease', 'grant', '600'])).split(' ')[1] ?? ''
-    await direct([
-      'put',
-      'from/leader',
-      'me',
-      ...(planned === 'none' ? [] : ['--lease', await grant()]),
-    ])
+    const grant = async () => (await tsctl.ok('lease grant 600')).split(' ')[1] ?? ''
+    await tsctl.ok('put from/leader me', ...(planned === 'none' ? [] : ['--lease', await grant()]))
     const theirs = ['put', 'to/leader', 'me', '--lease', await grant()]
-    dropWritesOf('to/leader', { what: 'request', meanwhile: () => direct(theirs) })
+    dropWritesOf('to/leader', { what: 'request', meanwhile: () => tsctl.ok(theirs) })
     const result = await throughProxy(['copy', 'from', 'to', '--leases', 'keep'])
     expect(result.code, result.stderr).toBe(7)
     await undo(result)
-    expect(await direct(['get', 'to/leader'])).toBe('to/leader\nme\n')
+    expect(await tsctl.ok('get to/leader')).toBe('to/leader\nme\n')
   },
 )
 
 test('the undo is called incomplete if the revision of a lost deletion is compacted', async () => {
   const compact = async () => {
-    const { header } = JSON.parse(await direct(['put', 'other', '1', '-w', 'json']))
-    await direct(['compaction', String(header.revision)])
+    const { header } = JSON.parse(await tsctl.ok('put other 1 -w json'))
+    await tsctl.ok('compaction', String(header.revision))
   }
   dropWritesOf('old/229', { what: 'response', meanwhile: compact })
   const { shown } = await throughProxy(['copy', 'one', 'old', '--prune'])
@@ -181,5 +161,5 @@ test('a script is told that a plan without a response may have been applied', as
   const args = ['--endpoints', proxy.endpoint, 'copy', 'one', 'new']
   const { stderr } = await run(args, { connection: 'real' })
   expect(stderr).toMatch(/^some changes may have been applied; run the command again .*\nError: /m)
-  expect(await direct(['copy', 'one', 'new'])).toBe('nothing to change\n')
+  expect(await tsctl.ok('copy one new')).toBe('nothing to change\n')
 })

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Files, OpenMode } from '../../../../src/platform/files/files.js'
 import { lastLine, type Run, run } from '../../../support/cli/run.js'
+import { createTsctl, type TsctlResult } from '../../../support/cli/tsctl.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
@@ -216,15 +217,14 @@ test('every command names a file that it may not read', async () => {
 
 test('get --snapshot prints the same as get on the server', async () => {
   await using server = await startEmbedded()
-  const tsctl = (...args: string[]) =>
-    run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
+  const tsctl = createTsctl({ server })
   for (const [key, value] of ['b1', 'a2', 'b3', 'a1'].entries()) {
     await tsctl('put', value, `${key}`)
   }
-  await tsctl('del', 'b1')
-  await tsctl('put', 'a2', 'again')
+  await tsctl('del b1')
+  await tsctl('put a2 again')
   const file = `${server.dataDir}/../s.db`
-  await tsctl('snapshot', 'save', file)
+  await tsctl('snapshot save', file)
   for (const args of [
     ['a1'],
     ['a', 'b'],
@@ -254,7 +254,7 @@ test('get --snapshot prints the same as get on the server', async () => {
 })
 
 /** Removes the cluster ID, member ID and Raft term, which a snapshot file does not have. */
-function withoutIds({ code, stdout, stderr }: Run) {
+function withoutIds({ code, stdout, stderr }: Run | TsctlResult) {
   const text = String(stdout).replace(/^"(ClusterID|MemberID|RaftTerm)" : \d+$/gm, '$1')
   return { code, stderr, text }
 }

@@ -101,7 +101,7 @@ async function writeBackup(name: string, options: BackupOptions = {}): Promise<s
 }
 
 /** Runs a command line at 14:10. `D` stands for the temporary directory. */
-async function cli(line: string, options: RunOptions = {}) {
+async function offline(line: string, options: RunOptions = {}) {
   const args = line.split(' ').map((arg) => arg.replace(/^D\b/, dir))
   const clock = { ...systemClock, now: () => 0, wall: () => start + 10 * minuteMs }
   const { code, stdout, stderr } = await run(args, { clock, ...options })
@@ -109,9 +109,9 @@ async function cli(line: string, options: RunOptions = {}) {
 }
 
 const restore = (args: string, options?: RunOptions) =>
-  cli(`snapshot restore ${args} --data-dir D/new`, options)
+  offline(`snapshot restore ${args} --data-dir D/new`, options)
 const valueIn = async (source: string) =>
-  (await cli(`get key --print-value-only --from ${source}`)).stdout.trim()
+  (await offline(`get key --print-value-only --from ${source}`)).stdout.trim()
 
 describe('several members', () => {
   const members = '--initial-cluster default=http://localhost:2380,m2=http://10.0.0.2:2380'
@@ -212,10 +212,10 @@ describe('users and roles', () => {
           `^the snapshot of .* cannot be used .* another snapshot; ${loss}`,
         ),
       }
-      expect(await cli(`snapshot ${line}`)).toMatchObject(refusal)
+      expect(await offline(`snapshot ${line}`)).toMatchObject(refusal)
       expect((await readdir(dir)).filter((name) => name !== 'new')).toEqual(['b'])
       const accepted = { code: 0, stderr: expect.stringContaining(older) }
-      expect(await cli(`snapshot ${line} --yes`)).toMatchObject(accepted)
+      expect(await offline(`snapshot ${line} --yes`)).toMatchObject(accepted)
     }
     expect(await valueIn('D/new')).toBe('a4')
   })
@@ -229,7 +229,7 @@ describe('users and roles', () => {
       const [, , , header = ''] = await writeBackup('b', { auths: [noUsers, withUsers] })
       await lose(header)
       expect(await restore('D/b@h1:3')).toMatchObject(asks('disabled in that one, but was enabled'))
-      expect((await cli('auth export --from D/b@h1:3')).stderr).toContain(
+      expect((await offline('auth export --from D/b@h1:3')).stderr).toContain(
         'another snapshot; authentication is disabled',
       )
       expect((await restore('D/b@h1:2')).code).toBe(0)
@@ -256,10 +256,10 @@ describe('users and roles', () => {
       const [, , snapshot = '', header = ''] = await writeBackup('b')
       await rm(header)
       const stderr = expect.stringContaining(`ignore the snapshot ${path.basename(snapshot)}`)
-      expect(await cli('backup verify D/b')).toMatchObject({ code: 0, stderr })
+      expect(await offline('backup verify D/b')).toMatchObject({ code: 0, stderr })
       await writeFile(`${snapshot}.keys`, '')
       const stdout = expect.stringContaining(`follows ${path.basename(snapshot)} is missing`)
-      expect(await cli('backup verify D/b')).toMatchObject({ code: 1, stdout })
+      expect(await offline('backup verify D/b')).toMatchObject({ code: 1, stdout })
       await rm(snapshot)
       expect(await restore('D/b')).toMatchObject(
         asks(`users and roles may be out of date: the snapshot ${path.basename(snapshot)} is lost`),
@@ -332,7 +332,7 @@ describe('two backups in one folder', () => {
     const always = pruned === 0 ? readers : readers.slice(0, 1)
     for (const line of repetitions({ always, all: readers })) {
       const refusal = { code: 1, stderr: expect.stringContaining('the files of different backups') }
-      expect(await cli(line), line).toMatchObject(refusal)
+      expect(await offline(line), line).toMatchObject(refusal)
     }
     expect((await restore('D/b')).stderr).toMatch(
       /D\/b@h1 \(cluster ID a, .* D\/b@h2 \(cluster ID b, /s,
@@ -366,8 +366,8 @@ describe('two backups in one folder', () => {
   test('are not suspected after a restore that changed the cluster ID', async () => {
     await writeBackup('b')
     await writeBackup('b', { cluster: 'b', historyNumber: 2, startTime: start + 5 * minuteMs })
-    expect((await cli('export --from D/b@h2:4')).stderr).toBe('')
-    expect(await cli('get key --print-value-only --from D/b@14:01')).toMatchObject({
+    expect((await offline('export --from D/b@h2:4')).stderr).toBe('')
+    expect(await offline('get key --print-value-only --from D/b@14:01')).toMatchObject({
       stdout: 'a3\n',
       stderr: expect.stringContaining('reading the data of cluster a'),
     })
@@ -377,7 +377,7 @@ describe('two backups in one folder', () => {
 test('a file that is named like an archive is saved with a warning', async () => {
   await writeBackup('b')
   const stderr = expect.stringContaining('D/new.db.gz is not compressed')
-  expect(await cli('snapshot save D/new.db.gz --from D/b')).toMatchObject({ code: 0, stderr })
+  expect(await offline('snapshot save D/new.db.gz --from D/b')).toMatchObject({ code: 0, stderr })
 })
 
 describe('a cluster that has started empty', () => {
@@ -394,12 +394,12 @@ describe('a cluster that has started empty', () => {
     ['snapshot restore D/b --data-dir D/new', 'D/new/member/snap/db'],
   ])('%s is refused, and prints a working command for each history', async (line, result) => {
     await writeHistories()
-    const { code, stderr } = await cli(line.replace('=D', `=${dir}`))
+    const { code, stderr } = await offline(line.replace('=D', `=${dir}`))
     expect([code, await readdir(dir)]).toEqual([7, ['b']])
     expect(stderr).toContain('started empty (revision 4, 2026-12-23 14:03:00):\n')
     const values: string[] = []
     for (const command of commandsIn(stderr)) {
-      expect((await cli(command.replace(/["']/g, ''))).code).toBe(0)
+      expect((await offline(command.replace(/["']/g, ''))).code).toBe(0)
       values.push(await valueIn(result))
       await rm(path.join(dir, 'new'), { recursive: true })
     }
@@ -408,7 +408,7 @@ describe('a cluster that has started empty', () => {
 
   test.each(['get key', 'history key', 'find --deleted'])('%s has one notice', async (command) => {
     await writeHistories()
-    expect(await cli(`${command} --from D/b`)).toMatchObject({
+    expect(await offline(`${command} --from D/b`)).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(/^reading .*the data from before that, use D.b@h1\n$/),
     })
@@ -416,18 +416,18 @@ describe('a cluster that has started empty', () => {
 
   test.each(['@4', '@14:06'])('the moment %s is accepted', async (moment) => {
     await writeHistories()
-    expect((await cli(`snapshot save D/new --from D/b${moment}`)).code).toBe(0)
+    expect((await offline(`snapshot save D/new --from D/b${moment}`)).code).toBe(0)
   })
 
   test('a restored cluster needs no moment', async () => {
     await writeHistories(-1)
-    expect((await cli('snapshot save D/new --from D/b')).code).toBe(0)
+    expect((await offline('snapshot save D/new --from D/b')).code).toBe(0)
     expect(await valueIn('D/new')).toBe('e4')
   })
 
   test('a printed command has no password', async () => {
     await writeHistories()
-    const { stderr } = await cli(
+    const { stderr } = await offline(
       '--user root:secret snapshot save D/new --password=secret --from D/b',
     )
     expect([commandsIn(stderr).length, stderr.includes('secret')]).toEqual([2, false])
@@ -444,7 +444,7 @@ describe('--start-revision', () => {
     '--name a --initial-cluster a=http://localhost:2380,b=http://localhost:2381 ' +
     '--initial-advertise-peer-urls http://localhost:2380'
   const restoredRevision = async (): Promise<unknown> =>
-    JSON.parse((await cli('snapshot status D/new/member/snap/db -w json')).stdout).revision
+    JSON.parse((await offline('snapshot status D/new/member/snap/db -w json')).stdout).revision
 
   test.each([
     ['D/b@3 --start-revision 5', 5],

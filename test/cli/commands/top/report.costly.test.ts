@@ -1,6 +1,6 @@
 // Tests the report of `tsctl top` on running servers. scripts/check/top.ts checks a slow disk and
 // a flood of writes in real time, with separate processes.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import type { Clock } from '../../../../src/platform/time/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
@@ -11,8 +11,9 @@ import { startServerWithDisk } from '../../../support/disks/slow-disk.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { eventually, withMember } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { knownWriters, type Writer } from '../../../support/workloads/known-load.js'
 import { createSteppedClock, idle, runSteppedTop } from './stepped-top.js'
 
@@ -115,11 +116,7 @@ test('a slow disk is named', async () => {
 })
 
 describe('the formats', () => {
-  let server: EmbeddedServer
-  beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory' })
-  })
-  afterAll(() => server[Symbol.asyncDispose]())
+  const server = suiteServer()
 
   const hostile: Writer = { perSecond: 30, put: () => ['=a|<b>\x1b/k', 'v'] }
   const other: Writer = { perSecond: 1, put: () => ['/b/k', ''] }

@@ -1,15 +1,11 @@
 // Tests the live screen of `tsctl top` on an emulated terminal, which throws if a line is too wide.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventually, withMember } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { runOnTerminal } from '../../ui/terminal/terminal.js'
 import { createSteppedClock } from './stepped-top.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
 function startTop() {
   const clock = createSteppedClock()

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
@@ -71,12 +72,7 @@ test('with a context, the printed command sets the password on all members', asy
     },
   })
   using contexts = await withContexts()
-  const tsctl = (line: string, stdin = '') =>
-    run(line.split(' '), {
-      env: { ...contexts.env, ETCDCTL_PASSWORD: 'old' },
-      stdin,
-      connection: 'real',
-    })
+  const tsctl = createTsctl({ env: { ...contexts.env, ETCDCTL_PASSWORD: 'old' } })
   const endpoints = cluster.endpoints.join(',')
   const settings = ['--endpoints', endpoints, '--cacert', tlsFixture('ca.crt'), '--user', 'root']
   await contexts.run(['context', 'set', 'prod', ...settings])
@@ -85,9 +81,12 @@ test('with a context, the printed command sets the password on all members', asy
   const [member, other] = cluster.members
   await member?.stop()
   const passwdLine = `--context prod user passwd root --interactive=false --data-dir ${member?.dataDir}`
-  const [, command] = /^ {2}tsctl (.*)/m.exec((await tsctl(passwdLine, 'new')).shown) ?? []
+  const [, command] =
+    /^ {2}tsctl (.*)/m.exec((await tsctl(passwdLine, { stdin: 'new' })).shown) ?? []
   await member?.start()
-  expect(await tsctl(`${command} --interactive=false`, 'new\nnew\n')).toMatchObject({ code: 0 })
+  expect(await tsctl(`${command} --interactive=false`, { stdin: 'new\nnew\n' })).toMatchObject({
+    code: 0,
+  })
   const listUsers = `--context prod --endpoints ${other?.endpoint} --password new user list`
   await eventually('the new password', async () => (await tsctl(listUsers)).code === 0 || undefined)
 })

@@ -5,7 +5,7 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -15,7 +15,7 @@ let dir = ''
 
 const timeoutMs = 1_234_567
 
-const tsctl = (...args: string[]) => run(args, { env, connection: 'real' })
+const tsctl = createTsctl(() => ({ env }))
 const file = (name: string): string => path.join(dir, name)
 
 /** The revisions are 2 for q/1, 3 for q/2 and q/3, and 4 for q/4. */
@@ -24,9 +24,9 @@ beforeEach(async () => {
   onTestFinished(() => server[Symbol.asyncDispose]())
   env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
   dir = testDir()
-  await tsctl('put', 'q/1', 'v')
-  await tsctl('txn', '--then=put q/2 v', '--then=put q/3 v')
-  await tsctl('put', 'q/4', 'v')
+  await tsctl('put q/1 v')
+  await tsctl("txn '--then=put q/2 v' '--then=put q/3 v'")
+  await tsctl('put q/4 v')
 })
 
 /** It logs each key. For the key in $1, it waits for the file `code`, and exits with its text. */
@@ -111,7 +111,7 @@ test.each([
   [['--where=key=q/4'], 0],
 ])('a deletion that arrives during the last command, with %j, gives %i', async (flags, code) => {
   const { timeout } = await runUntil('q/4', ['--rev=1', ...flags])
-  await tsctl('del', 'q/1')
+  await tsctl('del q/1')
   expect(await timeout()).toBe(code)
 })
 
@@ -148,7 +148,7 @@ test.each([
   ['failure', 'q/1 v q/2 corrected'],
 ] as const)('a %s in the first batch of a listing is followed by %s', async (end, next) => {
   await (await runUntil('q/2', [...state(), '--initial']))[end]()
-  await tsctl('put', 'q/2', 'corrected')
+  await tsctl('put q/2 corrected')
   expect(await nextRun(2)).toBe(next)
 })
 

@@ -3,7 +3,7 @@
 // key reveals the restore.
 import { cp } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl, type Tsctl } from '../../../support/cli/tsctl.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -12,9 +12,9 @@ test.each([
   ['another key', 'other', /^0 \| PUT\nw\/next\n/],
 ])('a resumed watch, if the copy has changed %s', async (_name, changedKey, expected) => {
   await using dir = temporaryDir()
-  async function serve<T>(name: string, use: (tsctl: ReturnType<typeof liveTsctl>) => Promise<T>) {
+  async function serve<T>(name: string, use: (tsctl: Tsctl) => Promise<T>) {
     await using server = await startEmbedded({ dataDir: dir.file(name) })
-    return await use(liveTsctl(() => server))
+    return await use(createTsctl({ server }))
   }
   const watch = ['watch', 'w/', '--prefix', '--state', dir.file('state')]
   const counters = ['endpoint', 'status', '--columns=raftTerm,raftIndex']
@@ -25,12 +25,12 @@ test.each([
   const original = await serve('data', async (tsctl) => {
     await tsctl('put', 'other', '1')
     await tsctl(...watch, '--initial', '--count=2')
-    return tsctl(...counters)
+    return tsctl.summary(...counters)
   })
   await serve('copy', async (tsctl) => {
     await tsctl('put', changedKey, '2')
-    expect(await tsctl(...counters)).toBe(original)
+    expect(await tsctl.summary(...counters)).toBe(original)
     await tsctl('put', 'w/next', '1')
-    expect(await tsctl(...watch, '--count=1')).toMatch(expected)
+    expect(await tsctl.summary(...watch, '--count=1')).toMatch(expected)
   })
 })

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -12,10 +12,9 @@ import { startEmbedded } from '../../../support/servers/embedded.js'
 async function startServer() {
   const server = await startEmbedded({ storage: 'memory' })
   onTestFinished(() => server[Symbol.asyncDispose]())
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   async function asRoot(...lines: string[]): Promise<void> {
-    for (const line of lines)
-      expect(await tsctl(...line.split(' '), '--user=root:pw')).toMatch(/^0/)
+    for (const line of lines) expect(await tsctl.summary(line, '--user=root:pw')).toMatch(/^0/)
   }
   await asRoot('put k first', 'role add app', 'role grant-permission app read k')
   await asRoot('user add ann:pw', 'user grant-role ann app')

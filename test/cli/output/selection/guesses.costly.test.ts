@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { withStoredValues } from './stored-values.js'
 
-const { tsctl, check } = withStoredValues({
+const { resultOf, check } = withStoredValues({
   '/j/1': { state: 'running', tag: 'v1.2.0', owner: 'Ann Lee', tags: ['daily'], n: 1 },
   '/j/2': { state: 'failed', tag: 'v112', owner: "O'Neil", n: 'n/a' },
   '/j/3': { state: 'rerun', tag: '"x"y', status: 'Ready', node: 'node1' },
@@ -55,15 +55,15 @@ test.each([
   ['.state=run*,failed', `'value.state matches ^run|^failed$'`, '1 2'],
   ['.state in (rerun, running|lost)', `'value.state in (rerun, running, lost)'`, '1 3'],
 ])('the refusal of %s offers %s, which works', async (condition, offer, names) => {
-  const refusal = await tsctl(`find /j --where '${condition.replaceAll("'", "'\\''")}'`)
+  const refusal = await resultOf(`find /j --where '${condition.replaceAll("'", "'\\''")}'`)
   expect([refusal[0], offerIn(refusal)]).toEqual(['4', offer])
-  expect(await tsctl(`find /j --columns name --where ${offer}`)).toBe(`0 | ${names}`)
+  expect(await resultOf(`find /j --columns name --where ${offer}`)).toBe(`0 | ${names}`)
 })
 
 test.each(['value.n=1', '.n > 1', 'key.2=1', 'version=1', 'a and b'])(
   'no list is offered for the item %s',
   async (item) => {
-    const refusal = await tsctl(`find /j --where 'value.state=failed,${item}'`)
+    const refusal = await resultOf(`find /j --where 'value.state=failed,${item}'`)
     expect(refusal).toMatch(/^4 .*each further condition needs its own flag/)
     expect(offerIn(refusal)).toBeUndefined()
   },
@@ -80,7 +80,7 @@ test.each([
   ['find /bad --sort-by value.n --limit 1', false],
   ['find /j --sort-by value.n --limit 1', true],
 ])('%s offers --allow-unjudged: %s', async (line, isOffered) => {
-  const result = await tsctl(line)
+  const result = await resultOf(line)
   expect(result).toMatch(/^4 .*cannot be judged/)
   expect(result.includes('--allow-unjudged')).toBe(isOffered)
 })

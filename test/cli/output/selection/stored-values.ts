@@ -33,7 +33,7 @@ export function withStoredValues(values: Readonly<Record<string, unknown>>) {
     await server[Symbol.asyncDispose]()
   })
 
-  async function tsctl(line: string): Promise<string> {
+  async function resultOf(line: string): Promise<string> {
     const args = [...splitLine(line), '--endpoints', server.endpoint, '--command-timeout=60s']
     const { code, stdout, stderr } = await run(args, { connection: 'real' })
     const rows = `${stdout}`.trimEnd().replaceAll('\n', ' ')
@@ -42,9 +42,9 @@ export function withStoredValues(values: Readonly<Record<string, unknown>>) {
 
   const check = (cases: readonly Case[]): void =>
     test.each(cases)('%s', async (line, expected) => {
-      const result = await tsctl(line)
+      const result = await resultOf(line)
       if (typeof expected === 'string') expect(result).toBe(expected)
       else expect(result).toMatch(expected)
     })
-  return { tsctl, check, store }
+  return { resultOf, check, store }
 }

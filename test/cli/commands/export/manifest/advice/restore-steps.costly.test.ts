@@ -100,7 +100,7 @@ test('names the earlier appliers, and --field-managers returns their fields', as
   expect(commandsOf(stderr).at(-1)).toBe(`${args} | sh`)
   await put('deployments/m/web', 'apps/v1 Deployment')
   const patch = JSON.stringify(managed(helm, scaler))
-  expect(`${(await tsctl('export', '--manifest', ...args.split(' '))).stdout}`).toBe(
+  expect((await tsctl('export', '--manifest', ...args.split(' '))).stdout).toBe(
     `failed=0\nprintf %s '${patch}' | kubectl patch Deployment.apps/web -n m --type merge ` +
       '--patch-file /dev/stdin || failed=1\n[ $failed = 0 ]\n',
   )
@@ -119,7 +119,7 @@ test('protects the annotation of client-side apply from apply and from replace',
   await put('configmaps/l/app', 'v1 ConfigMap')
   expect(commandsOf((await exportManifest(...args)).stderr).at(-1)).toMatch(/-managers .*\| sh$/)
   const { stdout } = await tsctl('export', '--manifest', ...args, '--field-managers')
-  expect(`${stdout}`).toContain(JSON.stringify(annotations))
+  expect(stdout).toContain(JSON.stringify(annotations))
 })
 
 test('reports changed owners, and patches in those that still exist', async () => {
@@ -191,7 +191,7 @@ test('leaves out only what something creates again, and lists all of it', async 
   expect(stderr).toMatch(/an operator.*\n {2}Service: edge-1 \(owned by Gateway\S+ edge\)/)
   expect(stderr).not.toContain('EndpointSlice.discovery.k8s.io: 1')
   const { stdout } = await tsctl('export', '--manifest', '-n', 'o', '--list-left-out')
-  expect(`${stdout}`.split('\n').slice(5)).toEqual([
+  expect(stdout.split('\n').slice(5)).toEqual([
     'EndpointSlice.discovery.k8s.io\to/6\tkubernetes\tService/outside',
     'Service\to/edge-1\toperator\tGateway.gateway.networking.k8s.io/edge',
     '',
