@@ -84,7 +84,7 @@ const validValues: Record<string, string> = {
   timeout: '1s',
   consistency: 's',
   'min-free': '1%',
-  changes: '1-2',
+  changes: '5-6',
 }
 
 test.each(conflicts)('%s refuses --%s with --%s', async (path, name, other) => {
