@@ -59,9 +59,9 @@ export interface Methods extends ClusterMethods, EditingMethods {
    * Lists the keys below a prefix that were deleted and do not exist now. With `isRecent`, only the
    * latest revisions are searched, which is cheap enough to do without being asked.
    */
-  deleted: { params: { prefix: string; isRecent: boolean }; result: DeletedList & ReloadHint }
+  deleted: { params: { prefix: string; isRecent: boolean }; result: DeletedList }
   /** Returns the final result of the stream `changes`. */
-  changedRows: { params: { prefix: string; at: string }; result: RowPage & ReloadHint }
+  changedRows: { params: { prefix: string; at: string }; result: RowPage }
   /** Counts the keys below each prefix that were added, changed or deleted since a moment. */
   marks: { params: { prefixes: string[]; at: string }; result: { marks: ChangeCounts[] } }
   /** Returns the value and metadata of one key, or undefined if it does not exist. */
@@ -256,14 +256,6 @@ export interface RecentChanges {
   count: number
   /** The most recently changed keys, newest first. It is empty for a very large directory. */
   rows: Row[]
-}
-
-export interface ReloadHint {
-  /**
-   * How long a UI waits after a live update before it repeats this expensive request. The delay
-   * grows with the duration of the request, which limits the load on a busy cluster.
-   */
-  reloadDelayMs: number
 }
 
 export interface KeyHistory {

@@ -3,10 +3,10 @@
 // jump while the user reads it.
 
 import { countWhile } from '../../../platform/count-while.js'
-import { affectsDeletedList } from '../model/history/deleted-view.js'
-import { affectsPrefixes, entryOfKey } from '../model/keys/affected.js'
+import { entryOfKey, isAffected } from '../model/keys/affected.js'
 import { compareKeys, withChangedMatches } from '../model/keys/listing.js'
 import type { DirectoryEntry, EntryPage, LiveUpdate, Methods } from '../model/protocol.js'
+import { reloadDelayMs } from '../model/session/repeated-query.js'
 import { computeLayout, scrollTopFor } from './layout.js'
 import {
   type CachedResult,
@@ -154,9 +154,6 @@ export function withCursor(state: State, targetIndex: number): State {
 /** A directory with more keys than this is not recounted immediately after a change. */
 const largeDirectoryKeys = 20_000
 
-/** The delay between a change and the recount of a large directory. */
-const recountDelayMs = 5000
-
 /**
  * Applies a live update: marks the affected results as stale, and adds or removes entries of the
  * list.
@@ -165,17 +162,14 @@ export function withLiveUpdate(
   state: State,
   { revision, rows, restoreCount, outage }: LiveUpdate,
 ): State {
-  const changedKeys = rows?.map(({ key }) => key)
   const results = new Map(state.results)
   for (const [cacheKey, cached] of results) {
-    if (cached.isStale) continue
-    if (isAffected(cached, changedKeys) || (restoreCount && rows === undefined))
-      results.set(cacheKey, { ...cached, isStale: true })
-    else if (cached.staleAtMs === undefined && isSlowQueryAffected(cached, rows)) {
-      const hasHint = isResultOf(cached, 'deleted') || isResultOf(cached, 'changedRows')
-      const reloadDelayMs = hasHint ? cached.result.reloadDelayMs : recountDelayMs
-      results.set(cacheKey, { ...cached, staleAtMs: state.now + reloadDelayMs })
-    }
+    const isRestored = restoreCount !== undefined && rows === undefined
+    if (cached.isStale || !(isRestored || isAffected(cached.query, cached.result, { rows })))
+      continue
+    const { durationMs = 0, staleAtMs = state.now + reloadDelayMs(durationMs) } = cached
+    const staleness = isSlowQuery(cached) && !isRestored ? { staleAtMs } : { isStale: true }
+    results.set(cacheKey, { ...cached, ...staleness })
   }
   // After a restore of the cluster, the revision can be lower than before.
   const newest = restoreCount ? revision : Math.max(revision, state.revision)
@@ -191,40 +185,11 @@ export function withLiveUpdate(
   return names === state.list.names ? next : withList(next, { ...state.list, names })
 }
 
-function isAffected(cached: CachedResult, changedKeys: readonly string[] | undefined): boolean {
-  const anyChanged = (predicate: (key: string) => boolean): boolean =>
-    changedKeys?.some(predicate) ?? true
-  const { method, params } = cached.query
-  switch (method) {
-    case 'value':
-    case 'difference':
-    case 'history':
-      return anyChanged((key) => key === params.key)
-    case 'previews':
-      return params.at === undefined && anyChanged((key) => params.keys.includes(key))
-    case 'names':
-      return params.at === undefined && anyChanged((key) => key.startsWith(params.prefix))
-    case 'counts': {
-      const counts = isResultOf(cached, 'counts') ? cached.result.counts : []
-      const isLarge = counts.some((count) => count > largeDirectoryKeys)
-      if (params.at !== undefined || isLarge) return false
-      return anyChanged((key) => params.prefixes.some((prefix) => key.startsWith(prefix)))
-    }
-    default:
-      return false
-  }
-}
-
-/** Returns whether changes affect a query that is too expensive to repeat after each of them. */
-function isSlowQueryAffected(cached: CachedResult, rows: LiveUpdate['rows']): boolean {
-  const { method, params } = cached.query
-  if (method === 'changedRows') return affectsPrefixes({ rows }, [params.prefix])
-  if (method === 'counts')
-    return params.at === undefined && affectsPrefixes({ rows }, params.prefixes)
-  if (method !== 'deleted') return false
-  const list = isResultOf(cached, 'deleted') ? cached.result : undefined
-  return affectsDeletedList({ rows }, { prefix: params.prefix, list })
-}
+/** Returns whether a query is too expensive to repeat after each change. */
+const isSlowQuery = (cached: CachedResult): boolean =>
+  isResultOf(cached, 'counts')
+    ? cached.result.counts.some((count) => count > largeDirectoryKeys)
+    : cached.query.method === 'deleted' || cached.query.method === 'changedRows'
 
 function applyKeyChange(
   entries: readonly DirectoryEntry[],
@@ -286,8 +251,7 @@ export const withMethodReloaded = (state: State, method: Query['method']): State
   markStaleWhere(state, ({ query }) => query.method === method)
 
 /** Reloads the slow queries without their delay, so that the user's own write shows at once. */
-export const withSlowQueriesReloaded = (state: State): State =>
-  markStaleWhere(state, ({ query }) => query.method === 'deleted' || query.method === 'changedRows')
+export const withSlowQueriesReloaded = (state: State): State => markStaleWhere(state, isSlowQuery)
 
 function markStaleWhere(state: State, shouldReload: (cached: CachedResult) => boolean): State {
   const results = new Map(state.results)

@@ -166,6 +166,7 @@ export type CachedResult = QueryOutcome & {
   readonly isStale: boolean
   /** The time at which the result becomes stale, for a query that is too slow to repeat at once. */
   readonly staleAtMs?: number
+  readonly durationMs?: number
 }
 
 export const queryKey = ({ method, params }: Query): string => `${method} ${JSON.stringify(params)}`

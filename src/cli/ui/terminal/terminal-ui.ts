@@ -4,7 +4,8 @@
 // immediately, even while requests are in flight.
 
 import { errorMessage } from '../../../platform/error-message.js'
-import type { SessionInfo } from '../model/protocol.js'
+import { isAffected } from '../model/keys/affected.js'
+import type { LiveUpdate, SessionInfo } from '../model/protocol.js'
 import { ScreenError } from '../model/screen-error.js'
 import type { SessionPool } from '../model/session/session-pool.js'
 import type { SourceSession } from '../model/session/source-session.js'
@@ -69,8 +70,8 @@ class TerminalUi {
   #session: SourceSession
   /** Stops the live updates of the current session when another session is opened. */
   #liveController = new AbortController()
-  /** The methods that have a request in flight. There is at most one request for each method. */
-  readonly #methodsInFlight = new Set<string>()
+  /** Each method has at most one request in flight. These are the updates since it was sent. */
+  readonly #methodsInFlight = new Map<string, LiveUpdate[]>()
   #state: State
   #searchController: AbortController | undefined
   /** Whether a render is scheduled. */
@@ -197,29 +198,37 @@ class TerminalUi {
 
   async #sendQuery(query: Query): Promise<void> {
     const session = this.#session
-    this.#methodsInFlight.add(query.method)
+    const updates: LiveUpdate[] = []
+    this.#methodsInFlight.set(query.method, updates)
+    const startMs = this.#deps.clock.now()
     let event: Event
     try {
       // The casts are needed because the compiler cannot correlate the method name with the types
       // of its parameters and its result.
       const handler = session.methods[query.method] as (params: Query['params']) => Promise<unknown>
       const outcome = { query, result: await handler(query.params) } as QueryResult
-      event = { what: 'answered', ...outcome }
+      event = { what: 'answered', ...outcome, durationMs: this.#deps.clock.now() - startMs }
     } catch (error) {
       const isTransient = !(error instanceof ScreenError) || error.isTransient
       event = { what: 'failed', query, problem: errorMessage(error), isTransient }
     }
     this.#methodsInFlight.delete(query.method)
     // Discard a result from a previous session, and send the queries that the current one needs.
-    if (session === this.#session) this.dispatch(event)
-    else this.#stopOnError(() => this.#scheduleRender())
+    if (session !== this.#session) return this.#stopOnError(() => this.#scheduleRender())
+    this.dispatch(event)
+    // The result may predate the updates, so they are applied to it as well.
+    const result = event.what === 'answered' ? event.result : undefined
+    if (updates.some((liveUpdate) => isAffected(query, result, liveUpdate)))
+      for (const liveUpdate of updates) this.dispatch({ what: 'news', liveUpdate })
   }
 
   async #subscribeToLiveUpdates(): Promise<void> {
     const { signal } = this.#liveController
     try {
       for await (const liveUpdate of this.#session.streams.live({}, signal)) {
-        if (!signal.aborted) this.dispatch({ what: 'news', liveUpdate })
+        if (signal.aborted) return
+        for (const updates of this.#methodsInFlight.values()) updates.push(liveUpdate)
+        this.dispatch({ what: 'news', liveUpdate })
       }
     } catch (error) {
       this.dispatch({ what: 'said', message: errorMessage(error) })

@@ -68,7 +68,7 @@ export type Event =
   | { readonly what: 'wheel'; readonly column: number; readonly by: number }
   | { readonly what: 'resized'; readonly size: TerminalSize }
   | { readonly what: 'tick'; readonly now: number }
-  | ({ readonly what: 'answered' } & QueryResult)
+  | ({ readonly what: 'answered'; readonly durationMs?: number } & QueryResult)
   | {
       readonly what: 'failed'
       readonly query: Query

@@ -15,15 +15,13 @@ import type {
   Unknown,
 } from '../model/protocol.js'
 import { ErrorMessage, Icon, ScrollArea } from './components.js'
-import { currentResult } from './current-result.js'
-import { useApp, useQuery } from './hooks.js'
-import { usePolledQuery } from './use-polled-query.js'
+import { useApp } from './hooks.js'
+import { useQuery } from './use-query.js'
 
 const pollIntervalMs = 2000
 
 export function AccessView(): JSX.Element {
-  const query = usePolledQuery('access', {}, pollIntervalMs)
-  const overview = currentResult(query)
+  const { result: overview, error } = useQuery('access', {}, { pollMs: pollIntervalMs })
   return (
     <main class="access">
       <section>
@@ -33,7 +31,7 @@ export function AccessView(): JSX.Element {
             <span class="dim">as of {formatTime(overview.readAt, Date.now())}</span>
           )}
         </h1>
-        {query.error !== undefined && <ErrorMessage error={query.error} />}
+        {error !== undefined && <ErrorMessage error={error} />}
         {overview !== undefined && <Permissions overview={overview} />}
       </section>
       {overview !== undefined && (
@@ -82,9 +80,8 @@ function PermissionQuery({
 }): JSX.Element {
   const { route, navigate } = useApp()
   const { who = '', may = 'read' } = route
-  const params = { operation: may, key: who }
-  const query = useQuery('whoCan', who === '' ? undefined : params, readAt)
-  const allowedUsers = currentResult(query, params)
+  const params = who === '' ? undefined : { operation: may, key: who }
+  const { result: allowedUsers, error } = useQuery('whoCan', params, { version: readAt })
   return (
     <>
       <p class="asking">
@@ -108,7 +105,7 @@ function PermissionQuery({
           onInput={({ currentTarget }) => navigate({ who: currentTarget.value })}
         />
       </p>
-      <Warning text={query.error?.message ?? ''} />
+      <Warning text={error?.message ?? ''} />
       {who !== '' && (
         <p class="allowed">
           {!isEnabled && 'Every client.'}

@@ -58,9 +58,6 @@ export class AskError extends OperatingError {
 export const isRetryable = (error: Error): boolean =>
   error instanceof AskError && (error.status === 0 || error.status === 502)
 
-/** The delay before a failed request is retried. */
-export const retryDelayMs = 3000
-
 async function post(path: string, params: unknown, signal?: AbortSignal): Promise<Response> {
   // An unconditional `await` would delay `prefetchStart()` until the whole script has run.
   if (codeExchange !== undefined) await codeExchange

@@ -18,20 +18,19 @@ import type {
 import { BackupSummary } from './backup-status.js'
 import { BusiestPrefixes } from './busiest-prefixes.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
-import { currentResult } from './current-result.js'
 import { memberState } from './health-bar.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
 import { type Plot, Plots } from './plots.js'
-import { usePolledQuery } from './use-polled-query.js'
+import { useQuery } from './use-query.js'
 
 const activityPollIntervalMs = 1000
 
 export function ClusterView(): JSX.Element {
   const { cluster } = useApp()
-  const health = currentResult(cluster)
+  const health = cluster.result
   const [order, setOrder] = useState<PrefixOrder>('bytes')
-  const activityQuery = usePolledQuery('activity', { order }, activityPollIntervalMs)
-  const activity = currentResult(activityQuery)
+  const activityQuery = useQuery('activity', { order }, { pollMs: activityPollIntervalMs })
+  const activity = activityQuery.error ? undefined : activityQuery.last?.result
   if (health === undefined) {
     const { error } = cluster
     return <main class="cluster">{error !== undefined && <ErrorMessage error={error} />}</main>
@@ -219,11 +218,8 @@ function buildActivityPlots(
 }
 
 function Findings(): JSX.Element {
-  const [runCount, setRunCount] = useState(0)
   const { sessionInfo } = useApp()
-  const query = useQuery('findings', {}, runCount)
-  const { error, isSlow } = query
-  const report = currentResult(query)
+  const { result: report, error, isSlow, reload } = useQuery('findings', {})
   const findings = report?.findings ?? []
   const problems = findings.filter(({ result }) => result !== 'ok')
   const passedChecks = findings.filter(({ result }) => result === 'ok')
@@ -235,7 +231,7 @@ function Findings(): JSX.Element {
           <span class="dim">as of {formatTime(report.checkedAt, Date.now())}</span>
         )}
         <span class="grow" />
-        <button type="button" class="quiet" onClick={() => setRunCount(runCount + 1)}>
+        <button type="button" class="quiet" onClick={reload}>
           Check again
         </button>
       </h2>

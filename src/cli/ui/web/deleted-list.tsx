@@ -61,7 +61,7 @@ export function DeletedKeyList(): JSX.Element {
                 type="button"
                 class="recent"
                 title={escapeInvisible(row.key)}
-                onClick={() => navigate({ key: row.key, from: undefined, to: undefined })}
+                onClick={() => navigate({ key: row.key })}
               >
                 <span class="mono name">{labels[index]}</span>
                 <span class="mono dim">{escapeInvisible(row.value.text)}</span>

@@ -3,7 +3,7 @@
 // shows the editor or the plan (the preview of the change) instead.
 
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { shellQuote } from '../../command-line/arguments/shell-quote.js'
 import { humanSize } from '../../output/text/numbers.js'
@@ -14,37 +14,35 @@ import { formatMoment } from '../model/history/timeline-scale.js'
 import { valueToCopy } from '../model/keys/clipboard.js'
 import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
 import { CopyButton, copyText, ErrorMessage } from './components.js'
-import { resultFor } from './current-result.js'
 import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
 import { Editor } from './editor.js'
 import { highlightSyntax } from './highlight.js'
-import { isJsonEqual, useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
 import { PlanView } from './plan.js'
 import { momentToRestore } from './route.js'
-import { useRemainingTtl } from './use-polled-query.js'
+import { useQuery } from './use-query.js'
 
 export function DetailPane(): JSX.Element {
-  const { route, intent, editing, revision, liveUpdate } = useApp()
+  const { route, intent, editing } = useApp()
   // Keep showing the key that is being edited, even if the user selects another key.
   const editedValue = editing === 'new' ? undefined : editing
   const { key, at } = editedValue ? { key: editedValue.key, at: undefined } : route
   const [revealedKey, setRevealedKey] = useState<string>()
   const isRevealed = key !== undefined && revealedKey === key
-  const mayHaveChanged =
-    liveUpdate?.rows === undefined || liveUpdate.rows.some((row) => row.key === key)
-  const params = key === undefined ? undefined : { key, at, isRevealed }
-  const query = useQuery('value', params, mayHaveChanged && revision)
-  const value = resultFor(query, params)
-  const isLoaded = isJsonEqual(query.params, params)
+  const query = useQuery('value', key === undefined ? undefined : { key, at, isRevealed })
+  const { result: value, isLoaded } = query
   if (editing === 'new') return <Editor value={undefined} isDeleted={false} />
-  if (editedValue)
-    return <Editor value={value ?? editedValue} isDeleted={isLoaded && value === undefined} />
+  if (editedValue) {
+    // The editor keeps the latest known value during an outage.
+    const known = isLoaded ? value : query.last?.params.at === undefined && query.last?.result
+    return <Editor value={known || editedValue} isDeleted={isLoaded && value === undefined} />
+  }
   if (intent !== undefined) return <PlanView />
   if (key === undefined) return <DirectorySummary />
   if (query.error !== undefined) return <ErrorMessage error={query.error} />
   return (
-    <section class="detail" aria-label="Value">
+    <section class="detail" aria-label="Value" key={key}>
       <KeyHeader name={key} value={value} />
       {query.isSlow && <p class="late">Reading the value…</p>}
       {value?.isMasked ? (
@@ -57,10 +55,12 @@ export function DetailPane(): JSX.Element {
       ) : (
         <ValueContent value={value} mayExist={value !== undefined || !isLoaded} />
       )}
-      <HistoryList name={key} />
+      <HistoryList />
     </section>
   )
 }
+
+const ttlIntervalMs = 2000
 
 function KeyHeader({
   name,
@@ -70,7 +70,9 @@ function KeyHeader({
   value: ValueDetails | undefined
 }): JSX.Element {
   const { sessionInfo, navigate, timeline, route } = useApp()
-  const ttlSeconds = useRemainingTtl(route.at === undefined ? value?.lease?.id : undefined)
+  const lease = route.at === undefined ? value?.lease?.id : undefined
+  // A countdown would not notice that the lease is renewed.
+  const ttl = useQuery('ttl', lease ? { lease } : undefined, { pollMs: ttlIntervalMs }).result
   const [directory, baseName] = splitKey(name)
   const facts = value && [
     value.kind,
@@ -78,7 +80,7 @@ function KeyHeader({
     `revision ${value.revision}`,
     timeline && formatRevisionAge(timeline.observations, value.revision, Date.now()),
     value.lease && `lease ${value.lease.id}`,
-    ttlSeconds === undefined ? undefined : `TTL ${ttlSeconds}s`,
+    ttl?.seconds !== undefined && `TTL ${ttl.seconds}s`,
   ]
   return (
     <>
@@ -116,7 +118,7 @@ function MissingKey(): JSX.Element {
   const { route, timeline, deleted, history } = useApp()
   const { at, key = '' } = route
   const now = Date.now()
-  const [lastChange] = history.params?.key === key ? (history.result?.changes ?? []) : []
+  const [lastChange] = history.result?.changes ?? []
   const revisionBefore =
     deleted.result?.rows.find((row) => row.key === key)?.revisionBefore ??
     (lastChange?.isDeletion ? lastChange.from : undefined)
@@ -144,7 +146,7 @@ function DeletedValue({
 }): JSX.Element {
   const { sessionInfo, setIntent } = useApp()
   const params = { key: name, from: String(revisionBefore), to: undefined }
-  const result = resultFor(useQuery('difference', params), params)
+  const { result } = useQuery('difference', params)
   const restore = (): void =>
     setIntent({ what: 'undelete', prefix: splitKey(name)[0], keys: [name] })
   return (
@@ -172,7 +174,7 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const { at } = route
   const restoreMoment = momentToRestore(route)
   const canChange = sessionInfo.canWrite && kubectlHint === undefined
-  const change = resultFor(history, { key })?.changes.find((it) => it.revision === revision)
+  const change = history.result?.changes.find((it) => it.revision === revision)
   /** Toggles the comparison with the value before the last change. */
   const toggleComparison = (): void => {
     const from = String(change?.from ?? Math.max(1, revision - 1))
@@ -238,9 +240,8 @@ function ValueContent({
   const [older, newer] = [from ?? at, from === undefined ? undefined : to]
   const isComparing = older !== undefined && !(showsStored && from === undefined)
   const params = isComparing ? { key, from: older, to: newer } : undefined
-  const query = useQuery('difference', params)
-  const difference = resultFor(query, params)
-  if (query.error !== undefined) return <ErrorMessage error={query.error} />
+  const { result: difference, error } = useQuery('difference', params)
+  if (error !== undefined) return <ErrorMessage error={error} />
   const hasTabs = value?.decoded !== undefined || (at !== undefined && from === undefined)
   const momentLabel = at && timeline ? formatMoment(at, timeline, Date.now()) : at
   const tabNames =
@@ -287,11 +288,10 @@ function ValueText({
   showsStored: boolean
   mayExist: boolean
 }): JSX.Element | null {
-  /** The value for which the user has clicked "Show all". */
-  const [expandedValue, setExpandedValue] = useState<ValueDetails>()
+  const [showsAll, setShowsAll] = useState(false)
   if (value === undefined) return mayExist ? null : <MissingKey />
   const fullText = showsStored ? value.stored : (value.decoded ?? value.stored)
-  const text = expandedValue === value ? fullText : truncateText(fullText)
+  const text = showsAll ? fullText : truncateText(fullText)
   const isObject = !showsStored && value.decoded !== undefined
   return (
     <>
@@ -314,7 +314,7 @@ function ValueText({
       {text.length < fullText.length && (
         <p class="cut">
           The first {humanSize(text.length)} of {humanSize(fullText.length)}.{' '}
-          <button type="button" onClick={() => setExpandedValue(value)}>
+          <button type="button" onClick={() => setShowsAll(true)}>
             Show all
           </button>
         </p>
@@ -341,25 +341,26 @@ function truncateText(text: string): string {
   return text.slice(0, Math.min(end, maxInitialLength))
 }
 
-function HistoryList({ name }: { name: string }): JSX.Element | null {
+function HistoryList(): JSX.Element | null {
   const { route, navigate, history } = useApp()
-  const { result, error, params } = history
+  const { result } = history
+  /** The revision at which a range begins. An index would move with each new change. */
   const [anchor, setAnchor] = useState<number>()
-  useEffect(() => setAnchor(undefined), [name])
-  if (error !== undefined || result === undefined || params?.key !== name) return null
+  if (result === undefined) return null
   const { changes } = result
   /**
    * Shows the diff of one change or, with Shift, the combined diff of all changes from the
    * previously selected one to this one.
    */
   const selectChange = (index: number, extendsSelection: boolean): void => {
-    const anchorIndex = extendsSelection && anchor !== undefined ? anchor : index
+    const found = changes.findIndex(({ revision }) => revision === anchor)
+    const anchorIndex = extendsSelection && found >= 0 ? found : index
     const [newer, older] = [
       changes[Math.min(index, anchorIndex)],
       changes[Math.max(index, anchorIndex)],
     ]
     if (newer === undefined || older === undefined) return
-    setAnchor(anchorIndex)
+    setAnchor(changes[anchorIndex]?.revision)
     navigate({ from: String(older.from), to: String(newer.to) })
   }
   const isSelected = ({ revision, from, to }: KeyChange): boolean => {

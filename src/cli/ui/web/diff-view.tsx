@@ -8,7 +8,7 @@ import { revisionTime } from '../model/history/revision-times.js'
 import { formatRevisionTime } from '../model/history/timeline-scale.js'
 import type { ValueComparison } from '../model/protocol.js'
 import { highlightChange } from './highlight.js'
-import { useApp, useWidth } from './hooks.js'
+import { useApp, useSize } from './hooks.js'
 
 /**
  * The maximum number of lines to render, because rendering more takes several seconds. `tsctl diff`
@@ -23,7 +23,7 @@ export function DiffView({ difference }: { difference: ValueComparison }): JSX.E
   const { lines, from, to, isChanged } = difference
   const { timeline } = useApp()
   const container = useRef<HTMLDivElement>(null)
-  const isWide = useWidth(container) >= minSideBySideWidth
+  const isWide = useSize(container).width >= minSideBySideWidth
   const diffLines = toDiffLines(lines).slice(0, maxLines)
   const revisionLabel = (revision: number): string => {
     const time = timeline && revisionTime(timeline.observations, revision)

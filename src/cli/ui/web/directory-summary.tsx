@@ -4,11 +4,10 @@
 import type { JSX } from 'preact'
 import { escapeInvisible } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
-import { affectsPrefixes } from '../model/keys/affected.js'
 import type { DeletedRow, Row } from '../model/protocol.js'
 import { formatKeyCount, Icon } from './components.js'
 import { useApp } from './hooks.js'
-import { useLiveQuery } from './use-live-query.js'
+import { useQuery } from './use-query.js'
 import { useShortKeys } from './use-short-keys.js'
 
 const maxLastChanges = 12
@@ -34,22 +33,17 @@ function mergeLastChanges(changed: readonly Row[], deleted: readonly DeletedRow[
 
 export function DirectorySummary(): JSX.Element {
   const { sessionInfo, route, timeline, isReady, navigate, setIntent, deleted } = useApp()
-  const { in: directory, at } = route
+  const { in: prefix, at } = route
   const shorten = useShortKeys('.detail .recent .name')
-  const { result, params, error } = useLiveQuery(
-    'recent',
-    at || !isReady ? undefined : { prefix: directory },
-    (update) => affectsPrefixes(update, [directory]),
-  )
-  const deletedRows = params?.prefix === directory ? (deleted.result?.rows ?? []) : []
-  if (error !== undefined || result === undefined || result.count + deletedRows.length === 0) {
+  const { result, error } = useQuery('recent', at || !isReady ? undefined : { prefix })
+  const deletedRows = deleted.result?.rows ?? []
+  if (result === undefined || result.count + deletedRows.length === 0) {
     return (
       <section class="detail" aria-label="Value">
         {error && <p class="blank dim">The last changes are unknown.</p>}
       </section>
     )
   }
-  const { prefix = directory } = params ?? {}
   const isProtected = sessionInfo.protected.some(
     (protectedPrefix) => prefix !== '' && prefix.startsWith(protectedPrefix),
   )

@@ -7,11 +7,10 @@ import { useEffect, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import { toggleKey } from '../model/history/deleted-view.js'
-import { affectsPrefixes, affectsSubdirectories } from '../model/keys/affected.js'
-import type { ChangeCounts, LiveUpdate } from '../model/protocol.js'
+import type { ChangeCounts } from '../model/protocol.js'
 import { Icon, runKeyAction } from './components.js'
 import { useApp } from './hooks.js'
-import { useLiveQuery } from './use-live-query.js'
+import { useQuery } from './use-query.js'
 
 export function DirectoryTree(): JSX.Element {
   const { sessionInfo, route, navigate } = useApp()
@@ -92,9 +91,7 @@ interface BranchProps {
 function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
   const { route, isReady } = useApp()
   const params = isReady ? { prefix, at: route.at } : undefined
-  const { result } = useLiveQuery('levels', params, (update, listed) =>
-    affectsSubdirectories(update, { prefix, names: listed?.names ?? [] }),
-  )
+  const result = useQuery('levels', params).last?.result
   const renderCount = useCountBadges(result?.names)
   if (result === undefined) return null
   return (
@@ -198,17 +195,16 @@ function useCountBadges(prefixes: string[] = []): (prefix: string) => JSX.Elemen
   const { route, isReady } = useApp()
   const { at } = route
   const isWanted = isReady && prefixes.length > 0
-  const isAffected = (update: LiveUpdate): boolean => affectsPrefixes(update, prefixes)
-  const counts = useLiveQuery('counts', isWanted && !at ? { prefixes, at } : undefined, isAffected)
-  const marks = useLiveQuery('marks', isWanted && at ? { prefixes, at } : undefined, isAffected)
+  const counts = useQuery('counts', isWanted && !at ? { prefixes, at } : undefined).last
+  const marks = useQuery('marks', isWanted && at ? { prefixes, at } : undefined).last
   return (prefix) => {
     // The result may be for an earlier list of prefixes.
-    const index = (at === undefined ? counts : marks).params?.prefixes.indexOf(prefix) ?? -1
+    const index = (at === undefined ? counts : marks)?.params.prefixes.indexOf(prefix) ?? -1
     if (at !== undefined) {
-      const changeCounts = marks.result?.marks[index]
+      const changeCounts = marks?.result.marks[index]
       return <span class="marks">{changeCounts && <ChangeCountBadges marks={changeCounts} />}</span>
     }
-    const count = counts.result?.counts[index]
+    const count = counts?.result.counts[index]
     return <span class="count">{count === undefined ? '…' : formatNumber(count)}</span>
   }
 }

@@ -9,8 +9,9 @@ import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-
 import { escapeInvisible, splitKey } from '../model/format.js'
 import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
 import { focusRows, Icon } from './components.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
 import { PlanActions, PlanItems, RejectionNotice } from './plan.js'
+import { useQuery } from './use-query.js'
 
 /** The delay between the last keystroke and the request for a plan. */
 const planDebounceMs = 250
@@ -32,7 +33,7 @@ interface EditorProps {
  * writing it.
  */
 function useDraft({ value, isDeleted }: EditorProps) {
-  const { route, liveUpdate } = useApp()
+  const { route } = useApp()
   const [initialName] = useState(value?.key ?? route.in)
   const [name, setName] = useState(initialName)
   const latest = isDeleted ? missingVersion : (value ?? missingVersion)
@@ -56,10 +57,12 @@ function useDraft({ value, isDeleted }: EditorProps) {
     const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
     return () => clearTimeout(timer)
   }, [name, stored, base, isNew])
-  const [attemptCount, setAttemptCount] = useState(0)
-  const version = `${liveUpdate?.revision} ${attemptCount}`
-  const { result, params, error } = useQuery('plan', intent, version)
-  const isCurrent = params?.what === 'put' && params.value === stored && params.key === name
+  const { result, last, error, reload } = useQuery('plan', intent)
+  const isCurrent =
+    intent?.what === 'put' &&
+    intent.value === stored &&
+    intent.key === name &&
+    intent.revision === base.revision
   return {
     name,
     setName,
@@ -72,15 +75,15 @@ function useDraft({ value, isDeleted }: EditorProps) {
       setBase(version)
     },
     setBase,
-    planAgain: (): void => setAttemptCount((count) => count + 1),
+    planAgain: reload,
     isNew,
     isChanged: stored !== base.stored || (isNew && name !== initialName),
     breaksJson: JsonText.parse(base.stored) !== undefined && JsonText.parse(stored) === undefined,
     /** The current value, if another client has changed the key since editing began. */
     conflictingValue: latest.revision === base.revision ? undefined : latest,
-    displayedPlan: intent === undefined ? undefined : result,
-    plan: isCurrent && error === undefined ? result : undefined,
-    refusal: intent === undefined ? undefined : error?.message,
+    displayedPlan: last?.result,
+    plan: isCurrent ? result : undefined,
+    refusal: error?.message,
   }
 }
 

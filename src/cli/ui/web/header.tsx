@@ -11,11 +11,11 @@ import { missingViewReason } from '../model/session/capabilities.js'
 import { callMethod } from './api-client.js'
 import { BackupLosses, BackupWarning } from './backup-status.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
-import { currentResult } from './current-result.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
 import { LiveStatus } from './live-status.js'
 import { shortcutHelp } from './shortcuts.js'
 import { SourcePicker } from './source-picker.js'
+import { useQuery } from './use-query.js'
 
 const views = [
   ['keys', 'Keys'],
@@ -76,7 +76,7 @@ export function Header(): JSX.Element {
 
 function SourceMenu(): JSX.Element {
   const { sessionInfo, openSource, cluster } = useApp()
-  const result = currentResult(cluster)
+  const { result } = cluster
   const state = cluster.error !== undefined ? 'bad' : (result?.state ?? '')
   const label = (
     <>
@@ -114,7 +114,7 @@ function MomentMenu(): JSX.Element {
   const { route } = useApp()
   const { at } = route
   const { result } = useQuery('moment', at === undefined ? undefined : { at })
-  const time = result?.revision === Number(at) ? result?.time : undefined
+  const time = result?.time
   const label = (
     <>
       {at ?? 'now'} {time && <span class="time">{formatRevisionTime(time, Date.now())}</span>}{' '}
@@ -140,7 +140,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
   const selectMoment = (at: string | undefined): void => {
     onClose()
     focusRows()
-    navigate({ at, from: undefined, to: undefined }, true)
+    navigate({ at }, true)
   }
   const resolveMoment = (at: string): void => {
     if (/^@?(now)?$/.test(at)) {

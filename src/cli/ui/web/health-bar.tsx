@@ -3,13 +3,12 @@
 import type { JSX } from 'preact'
 import { escapeInvisible } from '../model/format.js'
 import type { ClusterHealth, MemberHealth } from '../model/protocol.js'
-import { currentResult } from './current-result.js'
 import { useApp } from './hooks.js'
 import { formatRoute } from './route.js'
 
 export function HealthBar(): JSX.Element {
   const { cluster, route } = useApp()
-  const health = currentResult(cluster)
+  const health = cluster.result
   const placeholder = cluster.error === undefined ? 'Checking health…' : 'Health is unknown'
   return (
     <section class="health" aria-label="Health">

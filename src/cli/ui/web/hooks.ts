@@ -1,22 +1,20 @@
-// This module contains what the components of the web UI share: the `AppState` context, and the
-// `useQuery` hook for requests to the server. `AppState` holds the route (the view, directory, key
-// and revision in the URL), the data loaded for it, and the actions that change it.
+// This module contains the `AppState` context, which the components of the web UI share. It holds
+// the route (the view, directory, key and revision in the URL), the data loaded for it, and the actions that change it.
 
 import { createContext } from 'preact'
-import { useContext, useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useContext, useEffect, useState } from 'preact/hooks'
 import type {
   ChangeIntent,
   LiveUpdate,
-  Methods,
   SessionInfo,
   Timeline,
   ValueDetails,
   WriteResult,
 } from '../model/protocol.js'
 import type { Liveness } from '../model/session/liveness.js'
-import { callMethod, isRetryable, retryDelayMs } from './api-client.js'
 import type { Route } from './route.js'
 import type { RowListState } from './use-listing.js'
+import type { QueryState } from './use-query.js'
 
 export interface AppState {
   readonly sessionInfo: SessionInfo
@@ -74,87 +72,17 @@ export function useApp(): AppState {
   return app
 }
 
-export interface QueryState<Q extends keyof Methods> {
-  readonly result: Methods[Q]['result'] | undefined
-  /** The parameters that produced `result`. A request with newer ones may already be in flight. */
-  readonly params: Methods[Q]['params'] | undefined
-  readonly error: Error | undefined
-  /** Whether the request has taken long enough to show a loading indicator. */
-  readonly isSlow: boolean
-}
-
-const slowThresholdMs = 300
-
-const emptyQueryState = { result: undefined, params: undefined, error: undefined, isSlow: false }
-
-/**
- * Calls the server method `name`, and calls it again whenever `params` or `version` changes.
- * `version` is any value whose change means that the result may be stale. The previous result is
- * returned until the next one arrives, and no call is made while `params` is undefined.
- * `debounceMs` delays the call, so that moving through a list does not send a request for every
- * key.
- */
-export function useQuery<Q extends keyof Methods>(
-  name: Q,
-  params: Methods[Q]['params'] | undefined,
-  version?: unknown,
-  debounceMs = 0,
-): QueryState<Q> {
-  const [state, setState] = useState<QueryState<Q>>(emptyQueryState)
-  const paramsJson = JSON.stringify(params)
-  // Use a layout effect, because a normal effect would delay every request until after the next
-  // paint.
-  useLayoutEffect(() => {
-    if (params === undefined) {
-      setState(emptyQueryState)
-      return undefined
-    }
-    const abortController = new AbortController()
-    const slowTimer = setTimeout(
-      () => setState((previous) => ({ ...previous, isSlow: true })),
-      slowThresholdMs,
-    )
-    let sendTimer: ReturnType<typeof setTimeout>
-    const send = (): void => {
-      callMethod(name, params, abortController.signal)
-        .then(
-          (result) => setState({ result, params, error: undefined, isSlow: false }),
-          (error: Error) => {
-            if (abortController.signal.aborted) return
-            // On failure, keep an earlier result only if it was for the same parameters.
-            setState((previous) => ({
-              ...(isJsonEqual(previous.params, params) ? previous : emptyQueryState),
-              error,
-              isSlow: false,
-            }))
-            if (isRetryable(error)) sendTimer = setTimeout(send, retryDelayMs)
-          },
-        )
-        .finally(() => clearTimeout(slowTimer))
-    }
-    if (debounceMs === 0) send()
-    else sendTimer = setTimeout(send, debounceMs)
-    return () => {
-      abortController.abort()
-      clearTimeout(slowTimer)
-      clearTimeout(sendTimer)
-    }
-  }, [name, paramsJson, version])
-  return state
-}
-
-export const isJsonEqual = (a: unknown, b: unknown): boolean =>
-  JSON.stringify(a) === JSON.stringify(b)
-
-/** Returns the width of an element, and renders again whenever it changes. */
-export function useWidth(ref: { readonly current: HTMLElement | null }): number {
-  const [width, setWidth] = useState(800)
+/** Returns the size of an element, and renders again whenever it changes. */
+export function useSize(ref: { readonly current: HTMLElement | null }) {
+  const [size, setSize] = useState({ width: 800, height: 0 })
   useEffect(() => {
     const element = ref.current
     if (element === null) return undefined
-    const observer = new ResizeObserver(() => setWidth(element.clientWidth))
+    const observer = new ResizeObserver(() =>
+      setSize({ width: element.clientWidth, height: element.clientHeight }),
+    )
     observer.observe(element)
     return () => observer.disconnect()
   }, [ref])
-  return width
+  return size
 }

@@ -24,7 +24,7 @@ import { DetailPane } from './detail-pane.js'
 import { DirectoryTree } from './directory-tree.js'
 import { Header } from './header.js'
 import { HealthBar } from './health-bar.js'
-import { AppContext, type AppState, useApp, useQuery } from './hooks.js'
+import { AppContext, type AppState, useApp } from './hooks.js'
 import { ListPane } from './list-pane.js'
 import { OutageNotice } from './live-status.js'
 import { changeRoute, formatRoute, parseRoute, type Route } from './route.js'
@@ -32,9 +32,9 @@ import { handleShortcut } from './shortcuts.js'
 import { SpaceView } from './space.js'
 import { TimelineBar } from './timeline-bar.js'
 import { UnavailablePage } from './unavailable-page.js'
-import { useDeletedKeys } from './use-deleted-keys.js'
 import { useListing } from './use-listing.js'
-import { useClusterHealth, useLiveUpdates } from './use-live-updates.js'
+import { healthPollIntervalMs, useClusterHealth, useLiveUpdates } from './use-live-updates.js'
+import { useQuery } from './use-query.js'
 
 /**
  * Keeps the route, which describes what the UI shows, in sync with the URL fragment and the
@@ -70,21 +70,19 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
 }
 
 /**
- * Loads the timeline, and reloads it every thousand revisions, after a restore of the cluster, and
- * when the backup's health changes. In between, it adds the revisions that the UI observes itself.
+ * Polls the timeline of a cluster, because no live update reports a compaction. In between, it adds
+ * the revisions that the UI observes itself.
  */
 function useTimeline({
   revision,
   isReady,
   liveUpdate,
   sessionInfo,
-  backup,
-}: Pick<AppState, 'revision' | 'isReady' | 'liveUpdate' | 'sessionInfo' | 'backup'>):
-  | Timeline
-  | undefined {
+}: Pick<AppState, 'revision' | 'isReady' | 'liveUpdate' | 'sessionInfo'>): Timeline | undefined {
   const restoreCount = liveUpdate?.restoreCount
-  const version = [Math.floor(revision / 1000), restoreCount, backup.result?.warning].join()
-  const { result } = useQuery('timeline', isReady ? {} : undefined, version)
+  const pollMs = sessionInfo.kind === 'cluster' ? healthPollIntervalMs : undefined
+  const query = useQuery('timeline', isReady ? {} : undefined, { pollMs, version: restoreCount })
+  const result = query.last?.result
   const log = useMemo(() => new ObservationLog(maxTimelineObservations), [restoreCount])
   useMemo(() => {
     // The last revision of a file was current at some earlier time.
@@ -102,27 +100,7 @@ function useTimeline({
   }, [result, revision])
 }
 
-/**
- * The history is loaded only after a key has been selected for this long, so that moving through
- * the list does not load every key's history.
- */
 const historyDebounceMs = 150
-
-function useKeyHistory(
-  key: string | undefined,
-  { revision, liveUpdate }: Pick<AppState, 'revision' | 'liveUpdate'>,
-): AppState['history'] {
-  const mayHaveChanged =
-    liveUpdate?.rows === undefined || liveUpdate.rows.some((row) => row.key === key)
-  const version = useRef(revision)
-  if (mayHaveChanged) version.current = revision
-  return useQuery(
-    'history',
-    key === undefined ? undefined : { key },
-    version.current,
-    historyDebounceMs,
-  )
-}
 
 const toastDurationMs = 3000
 
@@ -136,15 +114,18 @@ interface AppProps {
 function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [route, navigate] = useRoute(sessionInfo)
   const { revision, liveUpdate, outage } = useLiveUpdates(sessionInfo)
-  const rowList = useListing(route, liveUpdate, sessionInfo)
+  const rowList = useListing(route, sessionInfo)
   const [isReady, setReady] = useState(false)
   // Other requests wait until the first rows are rendered, because they would delay those rows.
   const isListSettled = rowList.isLoaded || rowList.error !== undefined
   useEffect(() => setReady((previous) => previous || isListSettled), [isListSettled])
-  const history = useKeyHistory(route.key, { revision, liveUpdate })
   const needsHealth = sessionInfo.kind === 'cluster' && (isReady || route.view !== 'keys')
   const { cluster, backup } = useClusterHealth(needsHealth, outage)
-  const timeline = useTimeline({ revision, isReady, liveUpdate, sessionInfo, backup })
+  const timeline = useTimeline({ revision, isReady, liveUpdate, sessionInfo })
+  const history = useQuery('history', route.key === undefined ? undefined : { key: route.key }, {
+    version: timeline?.oldest,
+    debounceMs: historyDebounceMs,
+  })
   const liveness = describeLiveness(
     { kind: sessionInfo.kind, revision, outage, observations: timeline?.observations },
     Date.now(),
@@ -154,7 +135,15 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [editing, setEditing] = useState<AppState['editing']>()
   const [command, setCommand] = useState<string>()
   const [writes, setWrites] = useState<readonly WriteResult[]>(sessionInfo.writes)
-  const deleted = useDeletedKeys({ route, liveUpdate, sessionInfo, isReady, writes })
+  // The history of a file can be slow to read, so it is searched only on request.
+  const needsDeleted = route.showsDeleted || (isReady && sessionInfo.kind === 'cluster')
+  const deletedParams = { prefix: route.in, isRecent: !route.showsDeleted }
+  const deleted = useQuery('deleted', needsDeleted ? deletedParams : undefined, { version: writes })
+  // The preview of a restore follows the timeline, and closes when that returns to now.
+  useLayoutEffect(() => {
+    const { at } = route
+    if (intent?.what === 'restore') setIntent(at === undefined ? undefined : { ...intent, at })
+  }, [route.at])
   useEffect(() => {
     if (toast === '') return undefined
     const timer = setTimeout(() => showToast(''), toastDurationMs)
@@ -369,11 +358,7 @@ function SessionLoader({
   openSource: AppState['openSource']
 }): JSX.Element {
   const { result: sessionInfo, error, isSlow } = useQuery('start', { includeRows: true })
-  // Keep the first result. Later changes arrive as live updates.
-  const firstResult = useRef(sessionInfo)
-  firstResult.current ??= sessionInfo
-  if (firstResult.current !== undefined)
-    return <App sessionInfo={firstResult.current} openSource={openSource} />
+  if (sessionInfo !== undefined) return <App sessionInfo={sessionInfo} openSource={openSource} />
   if (error === undefined) {
     const sourceName = source === undefined ? 'the cluster' : escapeInvisible(source)
     return (

@@ -17,9 +17,9 @@ import { toDiffLines } from '../model/history/diff-lines.js'
 import type { OptionalKeys, Plan } from '../model/protocol.js'
 import { callMethod, isRetryable } from './api-client.js'
 import { changeSymbols, Icon } from './components.js'
-import { resultFor } from './current-result.js'
 import { UnifiedDiff } from './diff-view.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
+import { useQuery } from './use-query.js'
 import { useShortKeys } from './use-short-keys.js'
 
 /**
@@ -28,11 +28,7 @@ import { useShortKeys } from './use-short-keys.js'
  */
 export function PlanView(): JSX.Element {
   const { intent, setIntent } = useApp()
-  const [attemptCount, setAttemptCount] = useState(0)
-  const query = useQuery('plan', intent, attemptCount)
-  const { error, isSlow } = query
-  // Ignore the plan of an earlier intent, so that the user cannot confirm it by mistake.
-  const plan = resultFor(query, intent)
+  const { result: plan, error, isSlow, reload } = useQuery('plan', intent)
   const container = useRef<HTMLElement>(null)
   // The options change only what a restore includes. They keep their place and the focus while the
   // next plan loads, and if it fails, so that the user can switch them off again.
@@ -59,11 +55,7 @@ export function PlanView(): JSX.Element {
           <RejectionNotice reason={error.message} />
         )}
       </section>
-      <PlanActions
-        plan={error === undefined ? plan : undefined}
-        onCancel={() => setIntent(undefined)}
-        onStale={() => setAttemptCount((count) => count + 1)}
-      />
+      <PlanActions plan={plan} onCancel={() => setIntent(undefined)} onStale={reload} />
     </section>
   )
 }

@@ -22,10 +22,13 @@ export const momentToRestore = ({ to, from, at }: Route): string | undefined => 
 
 /**
  * Applies `changes` to a route. A view of the past begins with the keys that differ from now. The
- * list of deleted keys ends when the user searches or goes to the past.
+ * list of deleted keys ends when the user searches or goes to the past. A comparison belongs to its
+ * key and its moment.
  */
 export function changeRoute(route: Route, changes: Partial<Route>): Route {
-  const next = { ...route, ...changes }
+  const { key, at } = { ...route, ...changes }
+  const isSameValue = key === route.key && at === route.at
+  const next = { ...route, ...(!isSameValue && { from: undefined, to: undefined }), ...changes }
   const entersPast = route.at === undefined && next.find === undefined
   const isPresent = next.at === undefined
   return {
@@ -42,8 +45,6 @@ export const toggleDeletedList = ({ showsDeleted }: Route): Partial<Route> => ({
   key: undefined,
   at: undefined,
   find: undefined,
-  from: undefined,
-  to: undefined,
 })
 
 const views = ['keys', 'space', 'cluster', 'access'] as const

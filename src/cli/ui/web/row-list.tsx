@@ -85,8 +85,7 @@ function useRowSelection({ scrolling, reveal, count, isGrowing }: ReturnType<typ
     const rowIndex = Math.max(0, Math.min(count - 1, index))
     return rowsBetween(listing, { from: rowIndex, to: rowIndex + 1 })[0]
   }
-  const select = ({ key }: Row): void =>
-    navigate({ key, from: undefined, to: undefined }, route.key === undefined)
+  const select = ({ key }: Row): void => navigate({ key }, route.key === undefined)
   const moveTo = (index: number): void => {
     const row = rowAt(index)
     setPendingMove(row === undefined ? { index, route } : undefined)

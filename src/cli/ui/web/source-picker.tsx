@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { escapeInvisible, formatAge, formatTime } from '../model/format.js'
-import { useQuery } from './hooks.js'
+import { useQuery } from './use-query.js'
 
 interface SourcePickerProps {
   /** The context name or backup directory that is currently shown. */

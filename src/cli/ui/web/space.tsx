@@ -2,7 +2,7 @@
 // below it the entries of a directory by size, as a treemap and as a list.
 
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/tables/fitting.js'
 import { humanSize } from '../../output/text/numbers.js'
@@ -11,9 +11,9 @@ import { escapeInvisible, splitKey } from '../model/format.js'
 import type { DatabaseCopy, SpaceUsage as SpaceResult, Usage } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
 import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
-import { currentResult } from './current-result.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp, useSize } from './hooks.js'
 import { layOutTreemap, type Rectangle } from './treemap.js'
+import { useQuery } from './use-query.js'
 import { useShortKeys } from './use-short-keys.js'
 
 const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastBytes
@@ -21,13 +21,12 @@ const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastByte
 /** The view is measured again only on request, because that reads every value below the prefix. */
 export function SpaceView(): JSX.Element {
   const { route, sessionInfo } = useApp()
-  const [refreshCount, setRefreshCount] = useState(0)
   const params = { prefix: route.in, at: route.at }
-  const query = useQuery('space', params, refreshCount)
-  const usage = currentResult(query, params)
+  const query = useQuery('space', params)
+  const usage = query.result
   // The file is read again with each measurement, because the bar subtracts one from the other.
-  const fileQuery = useQuery('file', {}, query.result)
-  const file = currentResult(fileQuery)
+  const fileQuery = useQuery('file', {}, { version: usage })
+  const file = fileQuery.result
   return (
     <main class="space">
       {file !== undefined && usage !== undefined && (
@@ -59,7 +58,7 @@ export function SpaceView(): JSX.Element {
           <MeasureButtons
             copy={file?.copy}
             isFromCopy={query.result?.isFromCopy ?? false}
-            refresh={() => setRefreshCount((count) => count + 1)}
+            refresh={query.reload}
           />
         )}
       </div>
@@ -173,17 +172,8 @@ function tileLabel(usage: Usage, siblings: readonly Usage[], widthPx: number): s
 
 function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
   const container = useRef<HTMLDivElement>(null)
-  const [bounds, setBounds] = useState({ width: 0, height: 0 })
+  const bounds = useSize(container)
   const openEntry = useOpenEntry()
-  useEffect(() => {
-    const element = container.current
-    if (element === null) return undefined
-    const measure = (): void =>
-      setBounds({ width: element.clientWidth, height: element.clientHeight })
-    const observer = new ResizeObserver(measure)
-    observer.observe(element)
-    return () => observer.disconnect()
-  }, [])
   const renderTile = (
     usage: Usage,
     siblings: readonly Usage[],

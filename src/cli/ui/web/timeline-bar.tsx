@@ -17,7 +17,7 @@ import {
 import { loadedRows } from '../model/keys/listing.js'
 import type { Timeline } from '../model/protocol.js'
 import { runKeyAction } from './components.js'
-import { useApp, useWidth } from './hooks.js'
+import { useApp, useSize } from './hooks.js'
 import { useChangeSteps } from './use-change-steps.js'
 
 const height = 32
@@ -45,7 +45,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
   const { route, navigate } = useApp()
   const container = useRef<HTMLDivElement>(null)
   const [hoveredRevision, setHoveredRevision] = useState<number>()
-  const width = useWidth(container)
+  const { width } = useSize(container)
   const { oldest, newest } = timeline
   const scale: TimelineScale = {
     oldest,
@@ -57,8 +57,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
   const at = route.at === undefined ? newest : Number(route.at)
   const selectRevision = (to: number): string | undefined => {
     const next = to >= newest ? undefined : String(Math.max(oldest, to))
-    if (next !== route.at)
-      navigate({ at: next, from: undefined, to: undefined }, route.at === undefined)
+    if (next !== route.at) navigate({ at: next }, route.at === undefined)
     return next
   }
   const stepBelowPrefix = useChangeSteps(selectRevision)

@@ -1,7 +1,7 @@
 // The `useListing` hook loads the rows (keys with value previews) for the web UI's current route.
 // It decides which pages to request and when, and applies live updates to them. The previous rows
 // stay visible until the first new ones arrive.
-import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useCallback, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import {
   emptyListing,
   indexOfKey,
@@ -25,22 +25,22 @@ import type {
   SearchBatch,
   SessionInfo,
 } from '../model/protocol.js'
-import { callMethod, callStream, isRetryable, retryDelayMs } from './api-client.js'
+import { reloadDelayMs, retryDelayMs } from '../model/session/repeated-query.js'
+import { callMethod, callStream, isRetryable } from './api-client.js'
 import type { Route } from './route.js'
+import { liveListeners } from './use-query.js'
 
 interface ListingState {
   /** The identity of the query that the rows belong to. */
   readonly id: string
   readonly listing: Listing
-  /** The rows reflect every change up to this revision. */
-  readonly revision: number
   /** The progress of a search: how many keys it has scanned, and whether it has finished. */
   readonly search: Omit<SearchBatch, 'rows'> | undefined
   readonly error: Error | undefined
 }
 
 /** The rows of the current route, with their loading state. */
-export interface RowListState extends Omit<ListingState, 'id' | 'revision'> {
+export interface RowListState extends Omit<ListingState, 'id'> {
   /**
    * Whether the rows belong to the current route. If false, they are left over from the previous
    * route.
@@ -57,11 +57,7 @@ type ListingQuery = Pick<Route, 'in' | 'at' | 'find' | 'isOnlyChanged'>
 const queryId = ({ in: prefix, at, find, isOnlyChanged }: ListingQuery): string =>
   JSON.stringify([prefix, at, find, isOnlyChanged])
 
-export function useListing(
-  route: Route,
-  liveUpdate: LiveUpdate | undefined,
-  sessionInfo: SessionInfo,
-): RowListState {
+export function useListing(route: Route, sessionInfo: SessionInfo): RowListState {
   const id = queryId(route)
   const [state, setState] = useState(() => initialState(sessionInfo))
   const loaderRef = useRef<ListingLoader | undefined>(undefined)
@@ -77,9 +73,6 @@ export function useListing(
     return () => loader.close()
   }, [id])
   useLayoutEffect(() => loaderRef.current?.goToKey(route.key), [id, route.key])
-  useEffect(() => {
-    if (liveUpdate !== undefined) loaderRef.current?.applyLiveUpdate(liveUpdate)
-  }, [liveUpdate])
   const setVisibleRange = useCallback((from: number, to: number): void => {
     loaderRef.current?.setVisibleRange({ from, to })
   }, [])
@@ -96,27 +89,15 @@ const pageDefaults = { hasMore: false, revision: 0, skipped: 0, after: undefined
 
 const searchListing = (rows: Row[]): Listing => withPage(emptyListing, 0, { ...pageDefaults, rows })
 
-const emptyFields = { listing: emptyListing, revision: 0, search: undefined, error: undefined }
+const emptyFields = { listing: emptyListing, search: undefined, error: undefined }
 const emptyState: ListingState = { ...emptyFields, id: '' }
 
 /** Builds the initial state from the rows that arrived with the `start` response. */
 function initialState({ prefix, at, rows }: SessionInfo): ListingState {
   if (rows === undefined) return emptyState
   const id = queryId({ in: prefix, at })
-  return { ...emptyFields, id, listing: withPage(emptyListing, 0, rows), revision: rows.revision }
+  return { ...emptyFields, id, listing: withPage(emptyListing, 0, rows) }
 }
-
-/**
- * The minimum delay before a reload. Without it, a busy cluster would keep the UI reloading
- * constantly.
- */
-const minReloadDelayMs = 1000
-
-/**
- * After a slow response, the next reload waits this many times as long as the response took, to
- * limit the load on the cluster.
- */
-const reloadBackoffFactor = 5
 
 /** Loads the rows of one query. It is replaced when the query changes. */
 class ListingLoader {
@@ -129,7 +110,6 @@ class ListingLoader {
   #targetKey: string | undefined
   #isLoading = false
   #isCounted = false
-  #restoreCount: number | undefined
   #isReloadScheduled = false
   /** The earliest time at which a change may trigger the next reload. */
   #nextReloadAtMs = 0
@@ -150,6 +130,7 @@ class ListingLoader {
     this.#publish = publish
     const id = queryId(query)
     this.#state = existingState.id === id ? existingState : { ...emptyFields, id }
+    liveListeners.add(this.#applyLiveUpdate)
   }
 
   start(): void {
@@ -193,18 +174,11 @@ class ListingLoader {
     return isSameQuery ? rowsBetween(this.#state.listing, this.#visibleRange)[0]?.key : undefined
   }
 
-  applyLiveUpdate(liveUpdate: LiveUpdate): void {
+  readonly #applyLiveUpdate = (liveUpdate: LiveUpdate): void => {
     if (this.#isLoading) this.#updatesDuringLoad.push(liveUpdate)
     const { in: prefix, at, find } = this.#query
     if (this.#state.listing === emptyListing || (this.#isLoading && find !== undefined)) return
-    if (liveUpdate.restoreCount !== this.#restoreCount) {
-      // The revision of the rows belongs to the history before the restore.
-      this.#restoreCount = liveUpdate.restoreCount
-      this.#state = { ...this.#state, revision: 0 }
-    }
-    const { revision, rows = revision > this.#state.revision ? undefined : [] } = liveUpdate
-    this.#state = { ...this.#state, revision: Math.max(this.#state.revision, revision) }
-    const changedRows = rows?.filter(({ key }) => key.startsWith(prefix))
+    const changedRows = liveUpdate.rows?.filter(({ key }) => key.startsWith(prefix))
     if (changedRows?.length === 0) return
     if (changedRows !== undefined && at === undefined) {
       const listing =
@@ -225,12 +199,13 @@ class ListingLoader {
           this.setVisibleRange(this.#visibleRange)
           if (!isFullyLoaded(this.#state.listing)) void this.#loadCount()
         },
-        Math.max(minReloadDelayMs, this.#nextReloadAtMs - performance.now()),
+        Math.max(reloadDelayMs(0), this.#nextReloadAtMs - performance.now()),
       )
     }
   }
 
   close(): void {
+    liveListeners.delete(this.#applyLiveUpdate)
     clearTimeout(this.#retryTimer)
     this.#abortController.abort()
   }
@@ -258,10 +233,10 @@ class ListingLoader {
         const from =
           pageBounds.near === undefined ? undefined : indexOfKey(listing, pageBounds.near)
         if (from !== undefined) this.#visibleRange = { from, to: from + 1 }
-        const revision = this.#state.revision || result.revision
-        this.#updateState({ listing, revision, error: undefined })
+        this.#updateState({ listing, error: undefined })
         for (const liveUpdate of this.#updatesDuringLoad.splice(0)) {
-          if (liveUpdate.revision > result.revision) this.applyLiveUpdate(liveUpdate)
+          if (liveUpdate.rows === undefined || liveUpdate.revision > result.revision)
+            this.#applyLiveUpdate(liveUpdate)
         }
         if (result.hasMore && !this.#isCounted) await this.#loadCount()
       }
@@ -336,12 +311,12 @@ class ListingLoader {
       this.#isLoading = false
     }
     this.#delayNextReload(requestedAtMs)
-    for (const liveUpdate of this.#updatesDuringLoad.splice(0)) this.applyLiveUpdate(liveUpdate)
+    for (const liveUpdate of this.#updatesDuringLoad.splice(0)) this.#applyLiveUpdate(liveUpdate)
   }
 
   #delayNextReload(requestedAtMs: number): void {
     const nowMs = performance.now()
-    this.#nextReloadAtMs = nowMs + reloadBackoffFactor * (nowMs - requestedAtMs)
+    this.#nextReloadAtMs = nowMs + reloadDelayMs(nowMs - requestedAtMs)
   }
 
   #updateState(changes: Partial<ListingState>): void {

@@ -2,9 +2,10 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { LiveUpdate, Outage, SessionInfo } from '../model/protocol.js'
 import { contradictsHealth } from '../model/session/liveness.js'
-import { callStream, retryDelayMs } from './api-client.js'
-import { type AppState, useQuery } from './hooks.js'
-import { usePolledQuery } from './use-polled-query.js'
+import { retryDelayMs } from '../model/session/repeated-query.js'
+import { callStream } from './api-client.js'
+import type { AppState } from './hooks.js'
+import { liveListeners, useQuery } from './use-query.js'
 
 /** Subscribes to live updates while the page is open, and reconnects if the stream ends. */
 export function useLiveUpdates(
@@ -27,8 +28,11 @@ export function useLiveUpdates(
             const hasMissedChanges =
               isFirst &&
               (update.revision > sessionInfo.revision || update.restoreCount !== undefined)
-            if (isFirst || update.rows?.length !== 0)
-              setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
+            if (isFirst || update.rows?.length !== 0) {
+              const changes = hasMissedChanges ? { ...update, rows: undefined } : update
+              for (const listener of liveListeners) listener(changes)
+              setLiveUpdate(changes)
+            }
             setOutage(update.outage)
             isFirst = false
           }
@@ -50,7 +54,7 @@ export function useLiveUpdates(
   return { revision: Math.max(initialRevision, liveUpdate?.revision ?? 0), liveUpdate, outage }
 }
 
-const healthPollIntervalMs = 5000
+export const healthPollIntervalMs = 5000
 
 /** Polls the cluster's health, because the failure of a member produces no live update. */
 export function useClusterHealth(
@@ -58,8 +62,9 @@ export function useClusterHealth(
   outage: Outage | undefined,
 ): Pick<AppState, 'cluster' | 'backup'> {
   const params = isWanted ? {} : undefined
-  const cluster = usePolledQuery('cluster', params, healthPollIntervalMs, outage?.cause)
-  const backup = useQuery('backup', params, cluster.error ?? cluster.result)
+  const polling = { pollMs: healthPollIntervalMs, version: outage?.cause }
+  const cluster = useQuery('cluster', params, polling)
+  const backup = useQuery('backup', params, polling)
   const isOutdated = cluster.result !== undefined && contradictsHealth(outage, cluster.result)
   return { cluster: isOutdated ? { ...cluster, result: undefined } : cluster, backup }
 }

@@ -262,7 +262,7 @@ test('recounts a large directory some seconds after a single change', () => {
   const query = { method: 'counts', params } as const
   const row = { key: '/big/k', size: 0, revision: 2, value: undefined }
   const state = stateAfter([
-    { what: 'answered', query, result: { counts: [30_000] } },
+    { what: 'answered', durationMs: 1000, query, result: { counts: [30_000] } },
     { what: 'news', liveUpdate: { revision: 2, rows: [row] } },
   ])
   const isStaleAt = (now: number) => withTick(state, now).results.get(queryKey(query))?.isStale

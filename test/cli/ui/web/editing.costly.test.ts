@@ -102,6 +102,38 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/app/a': 'old', '/app/leased': 'old (leased)' })
   })
 
+  test('Then and now follows a change of its key', async () => {
+    await cluster.put('/k', 'old')
+    const at = String(cluster.revision())
+    await cluster.put('/other', '')
+    await open({ key: '/k', at })
+    const value = page.getByRole('region', { name: 'The value' })
+    await value.getByText('unchanged').waitFor()
+    await cluster.put('/k', 'new')
+    await value.getByText('new').waitFor()
+  })
+
+  test('an open preview of a restore follows the timeline', async () => {
+    for (const value of ['first', 'second', 'third']) await cluster.put('/k', value)
+    const second = cluster.revision() - 1
+    await open({ at: String(second) })
+    await button('Restore…').click()
+    await page.getByRole('heading', { name: `to revision ${second}` }).waitFor()
+    await page.keyboard.press('[')
+    await page.getByRole('heading', { name: `to revision ${second - 1}` }).waitFor()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': 'first' })
+  })
+
+  test('the timeline starts at the last compaction', async () => {
+    for (const value of ['first', 'second', 'third']) await cluster.put('/k', value)
+    await open({})
+    await page.getByRole('slider').waitFor()
+    const oldest = cluster.revision() - 1
+    await cluster.run('compact', String(oldest))
+    await page.locator(`.scale[aria-valuemin="${oldest}"]`).waitFor()
+  })
+
   test('u undoes a restore, as the page advises', async () => {
     await cluster.put('/k', 'old')
     const at = String(cluster.revision())

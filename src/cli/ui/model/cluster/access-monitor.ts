@@ -1,5 +1,5 @@
 // This module serves the access view. etcd has no watch for users, roles or leases, so the UIs poll
-// them. A result is reused for a time that grows with its cost, which limits the cluster's load.
+// them. A result is reused until a reload is due, also by `whoCan` for each typed character.
 import type { Connection } from '../../../../connection/connect.js'
 import type { CallOptions } from '../../../../connection/contracts/calls.js'
 import { errorMessage } from '../../../../platform/error-message.js'
@@ -8,6 +8,7 @@ import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import type { ClusterMethods, Unknown } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'
+import { reloadDelayMs } from '../session/repeated-query.js'
 import { buildPermissionTable, findAllowedUsers, readEffectiveAccess } from './access.js'
 import { loadLeases } from './leases.js'
 
@@ -15,15 +16,6 @@ interface AccessMonitorDeps {
   readonly clock: Clock
   connect(): Promise<Connection>
 }
-
-/** Typing a key calls `whoCan` for each character, which must not read all users each time. */
-const minReuseMs = 1000
-
-/** A revoked permission must not stay on the screen, and a read that timed out must be retried. */
-const maxReuseMs = 10_000
-
-/** Within those limits, a result is reused for this many times as long as it took to read. */
-const reuseFactor = 10
 
 export function createAccessMonitor(
   deps: AccessMonitorDeps,
@@ -38,8 +30,7 @@ export function createAccessMonitor(
     // Requests that arrive during the read share it.
     expiresAtMs = Infinity
     latest = readAccess(deps, callOptions).finally(() => {
-      const backoffMs = reuseFactor * (clock.now() - startMs)
-      expiresAtMs = clock.now() + Math.min(maxReuseMs, Math.max(minReuseMs, backoffMs))
+      expiresAtMs = clock.now() + reloadDelayMs(clock.now() - startMs)
     })
     return latest
   }

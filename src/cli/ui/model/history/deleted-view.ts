@@ -2,7 +2,7 @@
 // uses no Node APIs, because the web UI also runs it in the browser.
 import { formatCount, formatNumber } from '../../../../platform/plural.js'
 import { formatAge } from '../format.js'
-import type { DeletedList, DeletedRow, LiveUpdate, RestoreIntent } from '../protocol.js'
+import type { DeletedList, DeletedRow, RestoreIntent } from '../protocol.js'
 import { isApproximate } from './revision-times.js'
 
 /**
@@ -74,16 +74,4 @@ export function describeDeletedList(list: DeletedList): string[] {
     leasedCount > 0 ? `; ${formatNumber(leasedCount)} more had a lease and are not listed` : ''
   const total = `${formatCount(count, 'key')} deleted since revision ${fromRevision}`
   return [total + limitNote + leaseNote, ...warnings]
-}
-
-/** Returns whether a live update deletes a key below `prefix`, or creates a listed key again. */
-export function affectsDeletedList(
-  { rows }: Pick<LiveUpdate, 'rows'>,
-  { prefix, list }: { prefix: string; list: DeletedList | undefined },
-): boolean {
-  if (rows === undefined) return true
-  const listedKeys = new Set(list?.rows.map(({ key }) => key))
-  return rows.some(({ key, value }) =>
-    value === undefined ? key.startsWith(prefix) : listedKeys.has(key),
-  )
 }

@@ -8,7 +8,6 @@ import { isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import { causeChain, hasErrorCode } from '../../../../platform/operating-error.js'
-import type { Clock } from '../../../../platform/time/clock.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
@@ -41,7 +40,6 @@ import type {
   Methods,
   Moment,
   PathLocation,
-  ReloadHint,
   RowPage,
   SessionInfo,
   SourceList,
@@ -156,15 +154,14 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
       },
       sources: () => deps.listSources(),
       ...keyMethods,
-      changedRows: (params, signal = new AbortController().signal) =>
-        withReloadHint(ctx.clock, async () => {
-          let page: RowPage | undefined
-          for await (page of keyStreams.changes({ ...params, after: undefined }, signal)) {
-            signal.throwIfAborted()
-          }
-          assert(page !== undefined, 'the stream of changes ends with a complete page')
-          return page
-        }),
+      async changedRows(params, signal = new AbortController().signal) {
+        let page: RowPage | undefined
+        for await (page of keyStreams.changes({ ...params, after: undefined }, signal)) {
+          signal.throwIfAborted()
+        }
+        assert(page !== undefined, 'the stream of changes ends with a complete page')
+        return page
+      },
       ...cluster.methods,
       ...editing,
     }),
@@ -220,7 +217,7 @@ function keyStreamHandlers(
 
 function keyHandlers(
   { cache, timeline, live }: { cache: SourceCache; timeline: TimelineLoader; live: LiveFeed },
-  { ctx: { clock }, file, loadDecoder }: SessionDeps,
+  { file, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
   'start' | 'sources' | 'changedRows' | keyof ClusterMethods | keyof EditingMethods
@@ -277,9 +274,7 @@ function keyHandlers(
     },
     async deleted(params) {
       const timeOf = await timeline.loadTimes()
-      return withReloadHint(clock, () =>
-        cache.withLatest((source) => listDeletedKeys(source, { ...params, timeOf })),
-      )
+      return cache.withLatest((source) => listDeletedKeys(source, { ...params, timeOf }))
     },
     async marks({ prefixes, at }, signal) {
       const sides = { older: await cache.at(at), now: await openLatest() }
@@ -313,18 +308,6 @@ function keyHandlers(
       return compareVersions(argToBytes(key), { before: older, after: newer }, await loadDecoder())
     },
   }
-}
-
-const minReloadDelayMs = 1000
-
-/** A reload waits this many times as long as the previous request took. */
-const reloadBackoffFactor = 10
-
-async function withReloadHint<T>(clock: Clock, load: () => Promise<T>): Promise<T & ReloadHint> {
-  const startMs = clock.now()
-  const result = await load()
-  const backoffMs = reloadBackoffFactor * (clock.now() - startMs)
-  return { ...result, reloadDelayMs: Math.max(minReloadDelayMs, backoffMs) }
 }
 
 /**
