@@ -33,7 +33,7 @@ import { GeneralError } from '../platform/operating-error.js'
 import { waitAtMost } from '../platform/time/pause.js'
 import type { Member } from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'
-import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 
 /** The result of querying one member through any of its endpoints. */
 export interface MemberView {
@@ -48,6 +48,8 @@ export interface MemberView {
   readonly listedMembers?: readonly Member[]
   /** Whether the member returned no status because a login is impossible without a leader. */
   readonly lacksLeader?: boolean
+  /** Whether the member returned no status because it has rejected the password. */
+  readonly isPasswordRejected?: boolean
   /** Whether the member was not checked, because no connection from here leads to it alone. */
   readonly hasNoRoute?: boolean
   /** Whether the request timed out. */
@@ -235,6 +237,7 @@ async function queryMember(
       isResponding,
       isTimedOut,
       lacksLeader: views.some(lacksLeader),
+      ...(views.some(isPasswordRejected) && { isPasswordRejected: true }),
       permanentProblem: reason,
       urlOwner: views.flatMap(({ endpoint: url, result }) =>
         result?.status.header ? { url, clusterId: result.status.header.cluster_id } : [],
@@ -270,6 +273,9 @@ export const hasPlaceholders = (views: readonly MemberView[]): boolean =>
 
 const isLoginRejected = (error: unknown): boolean =>
   error instanceof ConnectionError && error.cause instanceof EtcdError
+
+const isPasswordRejected = ({ error }: EndpointView): boolean =>
+  error instanceof ConnectionError && isEtcdError(error.cause, 'authFailed')
 
 /** How long a member's own URL is awaited before other endpoints are tried beside it. */
 const ownUrlHeadStartMs = 250

@@ -19,8 +19,8 @@ export type { KeyDirectory }
  * Returns the prefix that all keys below the directory share: its own prefix with a trailing
  * separator, or an empty buffer for the root.
  */
-export function childPrefix({ prefix, separator }: KeyDirectory): Buffer {
-  const needsNoSeparator = prefix.length === 0 || endsWith(prefix, separator)
+export function childPrefix({ prefix, separator, isExact }: KeyDirectory): Buffer {
+  const needsNoSeparator = isExact || prefix.length === 0 || endsWith(prefix, separator)
   return needsNoSeparator ? prefix : Buffer.concat([prefix, separator])
 }
 

@@ -23,6 +23,8 @@ export interface FileStat {
   /** The permission bits, such as 0o700. Windows has none. */
   mode: number | undefined
   inode: bigint
+  /** The time of the last write. It is absent if the implementation keeps none. */
+  modifiedNs?: bigint
   /** It is absent if the system has no owners, or the implementation no disk. */
   posix?: { uid: number; gid: number; device: bigint; allocatedBytes: number }
 }
@@ -201,6 +203,7 @@ function toFileStat(stats: BigIntStats): FileStat {
     size: Number(stats.size),
     mode: process.platform === 'win32' ? undefined : Number(stats.mode) & 0o7777,
     inode: stats.ino,
+    modifiedNs: stats.mtimeNs,
     ...(process.platform !== 'win32' && {
       posix: {
         uid: Number(stats.uid),

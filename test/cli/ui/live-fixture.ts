@@ -26,8 +26,13 @@ export async function setUpRestrictedUser(endpoint: string, grants: readonly str
   ]) {
     await commandRunner(env)(line)
   }
-  const asRoot = commandRunner({ ...env, ETCDCTL_USER: 'root:r' })
-  return { asRoot, userEnv: { ...env, ETCDCTL_USER: 'eva:e' } }
+  const rootEnv = { ...env, ETCDCTL_USER: 'root:r' }
+  async function changePassword(): Promise<void> {
+    const args = ['user', 'passwd', 'eva', '--interactive=false']
+    expect((await tsctl.run(args, rootEnv, Buffer.from('changed\n'))).code).toBe(0)
+  }
+  const userEnv = { ...env, ETCDCTL_USER: 'eva:e' }
+  return { asRoot: commandRunner(rootEnv), changePassword, userEnv }
 }
 
 /** Writes `count` keys, whose names are `prefix` and a number. */

@@ -3,7 +3,11 @@
 // from `doctor`.
 
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { assessCluster, type ClusterReports } from '../../../health/cluster-health.js'
+import {
+  assessCluster,
+  type ClusterHealth,
+  type ClusterReports,
+} from '../../../health/cluster-health.js'
 import type { MemberView } from '../../../health/cluster-view.js'
 import { summarizeCluster } from '../../../health/health-summary.js'
 import { once } from '../../../platform/once.js'
@@ -133,12 +137,25 @@ export function summarizeHealth(
   const rows = buildStatusRows(health)
   const revisions = reports.map(({ result }) => Number(result?.status.header?.revision ?? 0))
   const revision = Math.max(0, ...revisions)
+  const problem = findProblem(health)
+  const isSlow = timedOutNames.length > 0
   return {
-    verdict: timedOutNames.length > 0 ? `no response yet from ${timedOutNames.join(', ')}` : text,
-    state: timedOutNames.length > 0 ? 'worse' : state,
+    verdict: isSlow ? `no response yet from ${timedOutNames.join(', ')}` : text,
+    state: isSlow ? 'worse' : state,
+    ...(problem === 'loginRejected' && { verdict: 'login rejected', state: 'bad' }),
+    problem: isSlow ? undefined : problem,
     revision: revision === 0 ? null : revision,
     members: rows.map(toUiMember),
   }
+}
+
+/** A member that needs a login returns no status without a leader, although it responds. */
+function findProblem({ members, hasQuorum }: ClusterHealth): HealthPoll['problem'] {
+  if (members.some(({ isPasswordRejected }) => isPasswordRejected)) return 'loginRejected'
+  if (hasQuorum) return undefined
+  return members.some(({ result, lacksLeader }) => result || lacksLeader)
+    ? 'noQuorum'
+    : 'unreachable'
 }
 
 /** Converts a row of `tsctl status` to the values that the UI shows for a member. */

@@ -51,6 +51,10 @@ export interface CommandBase {
   readonly from: string | undefined
 }
 
+/** Returns the flags with which a command takes a prefix without a final slash as a directory. */
+export const separatorFlags = (prefix: string): string[] =>
+  prefix === '' || prefix.endsWith('/') ? [] : ['--separator', [...prefix].at(-1) ?? '']
+
 export function equivalentCommand(
   location: ViewLocation,
   { command, shell, from }: CommandBase,
@@ -64,10 +68,11 @@ export function equivalentCommand(
     [command, ...argGroups.flat().map((arg) => shellQuote(arg, shell))].join(' ')
   const directoryArgs = location.in === '' ? [] : [location.in.replace(/(.)\/$/, '$1')]
   const fromFlag = flag('--from', sourceFor(at))
+  const directoryFlags = [...fromFlag, ...separatorFlags(location.in)]
   const isComparison = from === undefined && at !== undefined && !isPointInTime
   switch (location.view) {
     case 'space':
-      return formatCommand(commandArgs(['du'], directoryArgs, fromFlag))
+      return formatCommand(commandArgs(['du'], directoryArgs, directoryFlags))
     case 'cluster':
       return formatCommand(['status'])
     case 'access':
@@ -84,17 +89,22 @@ export function equivalentCommand(
     return formatCommand(commandArgs(['diff'], [key], comparisonFlags.flat()))
   }
   if (location.showsDeleted)
-    return formatCommand(commandArgs(['find'], directoryArgs, ['--deleted', '-l', ...fromFlag]))
+    return formatCommand(
+      commandArgs(['find'], directoryArgs, ['--deleted', '-l', ...directoryFlags]),
+    )
   if (find !== undefined) {
     return searchVariants(location)
-      .map((flags) => commandArgs(['find'], directoryArgs, ['--text', find, ...flags, ...fromFlag]))
+      .map((flags) =>
+        commandArgs(['find'], directoryArgs, ['--text', find, ...flags, ...directoryFlags]),
+      )
       .map((args) => formatCommand(args))
       .join(' && ')
   }
-  if (isComparison)
-    return formatCommand(commandArgs(['diff'], key === undefined ? directoryArgs : [key], fromFlag))
-  if (key === undefined) return formatCommand(commandArgs(['ls', '-l'], directoryArgs, fromFlag))
-  return formatCommand(commandArgs(['get'], [key], fromFlag))
+  if (key === undefined) {
+    const name = isComparison ? ['diff'] : ['ls', '-l']
+    return formatCommand(commandArgs(name, directoryArgs, directoryFlags))
+  }
+  return formatCommand(commandArgs([isComparison ? 'diff' : 'get'], [key], fromFlag))
 }
 
 /**

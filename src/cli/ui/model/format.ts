@@ -65,6 +65,16 @@ export function splitKey(key: string): readonly [level: string, name: string] {
   return [key.slice(0, nameStart), key.slice(nameStart)]
 }
 
+/** Returns the directory that lists `key`, or the user's readable prefix if that is narrower. */
+export function directoryOfKey(
+  key: string,
+  readablePaths: readonly { path: string; isDirectory: boolean }[] = [],
+): string {
+  const [directory] = splitKey(key)
+  const granted = readablePaths.find(({ path, isDirectory }) => isDirectory && key.startsWith(path))
+  return granted?.path.startsWith(directory) ? granted.path : directory
+}
+
 /**
  * Returns the parent directory of `prefix`. The parent of a top-level directory is '', which stands
  * for all keys.

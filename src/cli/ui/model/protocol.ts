@@ -2,7 +2,8 @@
 // call, and their results. The web UI calls them over HTTP, and the terminal UI calls them
 // directly. Results are ready to render.
 //
-// A source is a cluster, a file or a backup. A directory is a key prefix that ends with `/`.
+// A source is a cluster, a file or a backup. A directory is a key prefix that ends with `/`, or
+// one that the user's role grants.
 //
 // Keys are sent as strings. A byte that is not part of valid UTF-8 is encoded as the lone surrogate
 // U+DC00 + byte, as in command-line arguments, so every key survives a round trip.
@@ -186,7 +187,7 @@ export interface SessionInfo {
   /** The prefixes below which keys cannot be deleted. */
   protected: string[]
   /** The directories and other keys that the user may read. It is undefined if that is all keys. */
-  readablePaths?: string[] | undefined
+  readablePaths?: DirectoryEntry[] | undefined
   revision: number
   /** The writes made in this session, newest first. */
   writes: WriteResult[]
@@ -204,7 +205,7 @@ export type EntryPage = { names: DirectoryEntry[]; hasMore: boolean }
 
 /** An entry of a directory, which is either a key or a subdirectory. */
 export interface DirectoryEntry {
-  /** The full path. It ends with `/` if the entry is a directory. */
+  /** The full path. That of a subdirectory ends with `/`. */
   path: string
   isDirectory: boolean
 }

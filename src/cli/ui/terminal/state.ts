@@ -217,7 +217,8 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
 /** Names the other paths of a restricted user, who cannot list the directory that contains them. */
 function readablePathsMessage({ readablePaths = [] }: SessionInfo): string | undefined {
   if (readablePaths.length < 2) return undefined
-  return `Press / to open a path that this user may read: ${readablePaths.join(', ')}`
+  const paths = readablePaths.map(({ path }) => path).join(', ')
+  return `Press / to open a path that this user may read: ${paths}`
 }
 
 /** Returns an empty list that is yet to be loaded. */

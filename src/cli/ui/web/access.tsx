@@ -5,7 +5,7 @@ import type { JSX } from 'preact'
 import { formatNumber } from '../../../platform/plural.js'
 import { formatDuration } from '../../../platform/time/durations.js'
 import { formatListedCount } from '../model/cluster/listed-count.js'
-import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
+import { escapeInvisible, formatTime } from '../model/format.js'
 import type {
   AccessOverview,
   AllowedUser,
@@ -15,7 +15,7 @@ import type {
   Unknown,
 } from '../model/protocol.js'
 import { ErrorMessage, Icon, ScrollArea } from './components.js'
-import { useApp } from './hooks.js'
+import { useApp, useOpenKey } from './hooks.js'
 import { useQuery } from './use-query.js'
 
 const pollIntervalMs = 2000
@@ -190,7 +190,7 @@ function LeaseRow({
 }: {
   lease: LeaseSummary
 }): JSX.Element {
-  const { navigate } = useApp()
+  const openKey = useOpenKey()
   const percentLeft = (100 * secondsLeft) / Math.max(1, secondsGranted)
   return (
     <tr>
@@ -205,12 +205,7 @@ function LeaseRow({
       </td>
       <td>
         {keys.map((key) => (
-          <button
-            type="button"
-            class="quiet mono"
-            key={key}
-            onClick={() => navigate({ view: 'keys', in: splitKey(key)[0], key }, true)}
-          >
+          <button type="button" class="quiet mono" key={key} onClick={() => openKey(key)}>
             {escapeInvisible(key)}
           </button>
         ))}

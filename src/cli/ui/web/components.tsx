@@ -84,7 +84,7 @@ export const CopyableCommand = ({ text }: { text: string }): JSX.Element => (
 /** Renders the path segments of `prefix`, each as a link to that directory. */
 export function Breadcrumbs({ prefix }: { prefix: string }): JSX.Element {
   const { navigate } = useApp()
-  const segments = prefix.match(/^\/?[^/]*\/|[^/]*\//g) ?? []
+  const segments = prefix.match(/^\/?[^/]*\/|[^/]*\/|[^/]+$/g) ?? []
   let path = ''
   const navigateTo = (directory: string) => () =>
     navigate({ in: directory, key: undefined, find: undefined }, true)

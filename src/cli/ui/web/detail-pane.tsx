@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { shellQuote } from '../../command-line/arguments/shell-quote.js'
 import { humanSize } from '../../output/text/numbers.js'
-import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
+import { directoryOfKey, escapeInvisible, formatTime, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
@@ -69,7 +69,8 @@ function KeyHeader({
   name: string
   value: ValueDetails | undefined
 }): JSX.Element {
-  const { sessionInfo, navigate, timeline, route } = useApp()
+  const { sessionInfo, navigate, timeline, route, setIntent } = useApp()
+  const at = momentToRestore(route)
   const lease = route.at === undefined ? value?.lease?.id : undefined
   // A countdown would not notice that the lease is renewed.
   const ttl = useQuery('ttl', lease ? { lease } : undefined, { pollMs: ttlIntervalMs }).result
@@ -109,7 +110,18 @@ function KeyHeader({
           <span key={fact}>{fact}</span>
         ))}
       </p>
-      {value !== undefined && <ValueActions value={value} />}
+      <div class="tools">
+        {value !== undefined && <ValueActions value={value} />}
+        {sessionInfo.canWrite && value?.kubectlHint === undefined && at !== undefined && (
+          <button
+            type="button"
+            title="Restore the value of the selected revision (b)"
+            onClick={() => setIntent({ what: 'restore', key: name, prefix: '', at })}
+          >
+            Restore…
+          </button>
+        )}
+      </div>
     </>
   )
 }
@@ -148,7 +160,11 @@ function DeletedValue({
   const params = { key: name, from: String(revisionBefore), to: undefined }
   const { result } = useQuery('difference', params)
   const restore = (): void =>
-    setIntent({ what: 'undelete', prefix: splitKey(name)[0], keys: [name] })
+    setIntent({
+      what: 'undelete',
+      prefix: directoryOfKey(name, sessionInfo.readablePaths),
+      keys: [name],
+    })
   return (
     <>
       <p class="notice warning">
@@ -172,7 +188,6 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const { sessionInfo, route, navigate, showToast, setEditing, setIntent, history } = useApp()
   const { key, revision, isText, kubectlHint } = value
   const { at } = route
-  const restoreMoment = momentToRestore(route)
   const canChange = sessionInfo.canWrite && kubectlHint === undefined
   const change = history.result?.changes.find((it) => it.revision === revision)
   /** Toggles the comparison with the value before the last change. */
@@ -182,7 +197,7 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   }
   const text = valueToCopy(value)
   return (
-    <div class="tools">
+    <>
       <button
         type="button"
         data-does="compare"
@@ -210,16 +225,7 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
           Delete…
         </button>
       )}
-      {canChange && restoreMoment !== undefined && (
-        <button
-          type="button"
-          title="Restore the value of the selected revision (b)"
-          onClick={() => setIntent({ what: 'restore', key, prefix: '', at: restoreMoment })}
-        >
-          Restore…
-        </button>
-      )}
-    </div>
+    </>
   )
 }
 

@@ -2,6 +2,7 @@
 // pane is wide enough, and unified otherwise.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
+import { formatNumber } from '../../../platform/plural.js'
 import { escapeInvisible } from '../model/format.js'
 import { describeHiddenChange, toDiffLines, toSideBySide } from '../model/history/diff-lines.js'
 import { revisionTime } from '../model/history/revision-times.js'
@@ -10,10 +11,7 @@ import type { ValueComparison } from '../model/protocol.js'
 import { highlightChange } from './highlight.js'
 import { useApp, useSize } from './hooks.js'
 
-/**
- * The maximum number of lines to render, because rendering more takes several seconds. `tsctl diff`
- * prints all of them.
- */
+/** The maximum number of lines to render, because rendering more takes several seconds. */
 const maxLines = 2000
 
 /** The minimum width in pixels for the side-by-side layout. */
@@ -24,7 +22,7 @@ export function DiffView({ difference }: { difference: ValueComparison }): JSX.E
   const { timeline } = useApp()
   const container = useRef<HTMLDivElement>(null)
   const isWide = useSize(container).width >= minSideBySideWidth
-  const diffLines = toDiffLines(lines).slice(0, maxLines)
+  const diffLines = toDiffLines(lines)
   const revisionLabel = (revision: number): string => {
     const time = timeline && revisionTime(timeline.observations, revision)
     return `revision ${revision}${time ? ` (${formatRevisionTime(time, Date.now())})` : ''}`
@@ -38,9 +36,15 @@ export function DiffView({ difference }: { difference: ValueComparison }): JSX.E
         {note !== undefined && from > 0 && to > 0 && `: ${note}`}
       </p>
       {isWide && note === undefined ? (
-        <SideBySideDiff lines={diffLines} />
+        <SideBySideDiff lines={diffLines.slice(0, maxLines)} />
       ) : (
-        <UnifiedDiff lines={diffLines} />
+        <UnifiedDiff lines={diffLines.slice(0, maxLines)} />
+      )}
+      {diffLines.length > maxLines && (
+        <p class="cut">
+          The first {formatNumber(maxLines)} of {formatNumber(diffLines.length)} lines. The command
+          below prints all of them.
+        </p>
       )}
     </div>
   )

@@ -83,7 +83,7 @@ export function DirectorySummary(): JSX.Element {
           )}
         </button>
       ))}
-      {sessionInfo.canWrite && !isProtected && prefix !== '' && result.count > 0 && (
+      {sessionInfo.canWrite && !isProtected && prefix.endsWith('/') && result.count > 0 && (
         <p class="actions">
           <button type="button" onClick={() => setIntent({ what: 'deleteLevel', prefix })}>
             Delete {formatKeyCount(result.count)}…

@@ -5,11 +5,11 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
-import { escapeInvisible, splitKey } from '../model/format.js'
+import { escapeInvisible } from '../model/format.js'
 import { toggleKey } from '../model/history/deleted-view.js'
-import type { ChangeCounts } from '../model/protocol.js'
+import type { ChangeCounts, DirectoryEntry } from '../model/protocol.js'
 import { Icon, runKeyAction } from './components.js'
-import { useApp } from './hooks.js'
+import { useApp, useOpenKey } from './hooks.js'
 import { useQuery } from './use-query.js'
 
 export function DirectoryTree(): JSX.Element {
@@ -23,10 +23,7 @@ export function DirectoryTree(): JSX.Element {
   const root = route.in.startsWith(sessionInfo.prefix) ? sessionInfo.prefix : ''
   const select = (prefix: string): void => {
     setExpanded((previous) => new Set([...previous, prefix]))
-    const target = isDirectory(prefix)
-      ? { in: prefix, key: undefined }
-      : { in: splitKey(prefix)[0], key: prefix }
-    navigate({ view: 'keys', ...target, find: undefined }, true)
+    navigate({ view: 'keys', in: prefix, key: undefined, find: undefined }, true)
   }
   const toggle = (prefix: string): void => setExpanded(toggleKey([...expanded], prefix))
   return (
@@ -36,46 +33,45 @@ export function DirectoryTree(): JSX.Element {
       aria-label="Prefixes"
       onKeyDown={(event) => handleTreeKey(event, toggle)}
     >
-      {(sessionInfo.readablePaths ?? [root]).map((path) => (
-        <div key={path} role="none">
-          <RootNode path={path} onSelect={select} />
-          {isDirectory(path) && (
-            <Branch
-              prefix={path}
-              depth={0}
-              expanded={expanded}
-              onSelect={select}
-              onToggle={toggle}
-            />
-          )}
-        </div>
-      ))}
+      {(sessionInfo.readablePaths ?? [{ path: root, isDirectory: true }]).map(
+        ({ path, isDirectory }) => (
+          <div key={path} role="none">
+            <RootNode path={path} isDirectory={isDirectory} onSelect={select} />
+            {isDirectory && (
+              <Branch
+                prefix={path}
+                depth={0}
+                expanded={expanded}
+                onSelect={select}
+                onToggle={toggle}
+              />
+            )}
+          </div>
+        ),
+      )}
     </div>
   )
 }
 
 /** The roots of a restricted user's tree can also be single keys. */
-const isDirectory = (path: string): boolean => path === '' || path.endsWith('/')
-
 function RootNode({
   path,
+  isDirectory,
   onSelect,
-}: {
-  path: string
-  onSelect(prefix: string): void
-}): JSX.Element {
+}: DirectoryEntry & Pick<BranchProps, 'onSelect'>): JSX.Element {
+  const openKey = useOpenKey()
   const { at } = useApp().route
   // While a past revision is shown, the root has no badge. Each directory shows its own change
   // counts, and a total would need another scan of all keys.
-  const renderCount = useCountBadges(at === undefined && isDirectory(path) ? [path] : undefined)
+  const renderCount = useCountBadges(at === undefined && isDirectory ? [path] : undefined)
   const name = path === '' ? 'All keys' : path
   return (
     <TreeNode
       path={path}
       name={name}
       depth={0}
-      badge={isDirectory(path) && renderCount(path)}
-      onSelect={onSelect}
+      badge={isDirectory && renderCount(path)}
+      onSelect={isDirectory ? onSelect : openKey}
     />
   )
 }

@@ -6,6 +6,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import { indentForEditing } from '../../../data/values/json-layout.js'
 import { JsonText } from '../../../data/values/json-text.js'
 import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-endings.js'
+import { describeWriteState } from '../model/editing/write-message.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
 import { focusRows, Icon } from './components.js'
@@ -92,7 +93,7 @@ function useDraft({ value, isDeleted }: EditorProps) {
  * key.
  */
 export function Editor(props: EditorProps): JSX.Element {
-  const { setEditing } = useApp()
+  const { setEditing, writeState } = useApp()
   const draft = useDraft(props)
   const { name, text, conflictingValue, isNew } = draft
   const indented = useMemo(() => indentForEditing(text)?.text ?? text, [text])
@@ -147,7 +148,7 @@ export function Editor(props: EditorProps): JSX.Element {
       )}
       {isAskingToDiscard && (
         <p class="notice warning" role="alert">
-          Discard your edit? It has not been written.
+          Discard your edit? {describeWriteState(writeState)}
           <span class="grow" />
           <button type="button" onClick={close}>
             Discard

@@ -1,8 +1,11 @@
 // This module contains the `AppState` context, which the components of the web UI share. It holds
-// the route (the view, directory, key and revision in the URL), the data loaded for it, and the actions that change it.
+// the route (the view, directory, key and revision in the URL), the data loaded for it, and the
+// actions that change it.
 
 import { createContext } from 'preact'
-import { useContext, useEffect, useState } from 'preact/hooks'
+import { type Dispatch, type StateUpdater, useContext, useEffect, useState } from 'preact/hooks'
+import type { WriteState } from '../model/editing/write-message.js'
+import { directoryOfKey } from '../model/format.js'
 import type {
   ChangeIntent,
   LiveUpdate,
@@ -53,8 +56,10 @@ export interface AppState {
   setIntent(intent: ChangeIntent | undefined): void
   /** The writes made in this session, newest first. */
   readonly writes: readonly WriteResult[]
-  onWritten(result: WriteResult): void
-  setWrites(writes: readonly WriteResult[]): void
+  setWrites: Dispatch<StateUpdater<readonly WriteResult[]>>
+  /** A write continues if the user closes its editor or preview. */
+  readonly writeState: WriteState
+  setWriteState: Dispatch<StateUpdater<WriteState>>
   /** The tsctl command that is equivalent to the previewed change. */
   readonly command: string | undefined
   setCommand(command: string | undefined): void
@@ -70,6 +75,15 @@ export function useApp(): AppState {
   if (app === undefined)
     throw new Error('internal error: useApp() was called outside of AppContext')
   return app
+}
+
+/** Returns a function that opens a key in the Keys view. */
+export function useOpenKey(): (key: string) => void {
+  const { navigate, sessionInfo } = useApp()
+  return (key) => {
+    const directory = directoryOfKey(key, sessionInfo.readablePaths)
+    navigate({ view: 'keys', in: directory, key, find: undefined }, true)
+  }
 }
 
 /** Returns the size of an element, and renders again whenever it changes. */

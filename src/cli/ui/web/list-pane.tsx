@@ -72,7 +72,10 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
 function KeyList(): JSX.Element {
   const { route, rowList, sessionInfo } = useApp()
   const { listing, search, error, isLoaded, retry } = rowList
-  if (error !== undefined && sessionInfo.readablePaths?.every((it) => !route.in.startsWith(it)))
+  if (
+    error !== undefined &&
+    sessionInfo.readablePaths?.every((it) => !route.in.startsWith(it.path))
+  )
     return (
       <div class="blank">
         <h2>This user may not list {escapeInvisible(route.in) || 'all keys'}</h2>

@@ -4,7 +4,7 @@
 import './bootstrap.js'
 import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { formatWriteResult } from '../model/editing/write-message.js'
+import { describeWriteState, type WriteState } from '../model/editing/write-message.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { escapeInvisible } from '../model/format.js'
 import {
@@ -19,7 +19,7 @@ import { describeLiveness } from '../model/session/liveness.js'
 import { AccessView } from './access.js'
 import { setRequestSource } from './api-client.js'
 import { ClusterView } from './cluster.js'
-import { copyText, focusRows, Icon } from './components.js'
+import { copyText, Icon } from './components.js'
 import { DetailPane } from './detail-pane.js'
 import { DirectoryTree } from './directory-tree.js'
 import { Header } from './header.js'
@@ -149,19 +149,10 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     const timer = setTimeout(() => showToast(''), toastDurationMs)
     return () => clearTimeout(timer)
   }, [toast])
-  const onWritten = useCallback((written: WriteResult): void => {
-    setIntent(undefined)
-    // If nothing was written because of a conflict, the editor stays open with its text.
-    if (written.writtenCount + written.deletedCount > 0) {
-      setWrites((previous) => [written, ...previous.filter(({ id }) => id !== written.id)])
-      setEditing(undefined)
-    }
-    showToast(formatWriteResult(written))
-    // If the focused element has been removed, move the focus to the list.
-    requestAnimationFrame(() => {
-      if (document.activeElement === document.body) focusRows()
-    })
-  }, [])
+  const [writeState, setWriteState] = useState<WriteState>()
+  const isChanging = (intent ?? editing) !== undefined
+  const status =
+    toast || (writeState === undefined || isChanging ? '' : describeWriteState(writeState))
   const app: AppState = {
     sessionInfo,
     route,
@@ -180,8 +171,9 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     liveness,
     showToast,
     writes,
-    onWritten,
     setWrites,
+    writeState,
+    setWriteState,
     intent,
     setIntent,
     editing,
@@ -216,9 +208,9 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
       </div>
       <CurrentView />
       {hasTimeline ? <TimelineBar /> : <div />}
-      <Footer />
-      <div class={toast === '' ? 'said' : 'said on'} role="status">
-        {escapeInvisible(toast)}
+      <Footer isChanging={isChanging} />
+      <div class={status === '' ? 'said' : 'said on'} role="status">
+        {escapeInvisible(status)}
       </div>
     </AppContext.Provider>
   )
@@ -279,18 +271,9 @@ function ColumnResizer({
   return <div class="edge" onPointerDown={startDrag} />
 }
 
-function Footer(): JSX.Element {
-  const {
-    sessionInfo,
-    route,
-    rowList,
-    showToast,
-    intent,
-    editing,
-    command: changeCommand,
-  } = useApp()
+function Footer({ isChanging }: { isChanging: boolean }): JSX.Element {
+  const { sessionInfo, route, rowList, showToast, command: changeCommand } = useApp()
   const matches = rowList.search && loadedRows(rowList.listing)
-  const isChanging = intent !== undefined || editing !== undefined
   const command =
     (isChanging ? changeCommand : undefined) ??
     equivalentCommand({ ...route, matches }, sessionInfo)

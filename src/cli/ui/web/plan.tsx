@@ -12,11 +12,12 @@ import {
   listOptionalKeys,
   toggleKind,
 } from '../model/editing/restore-options.js'
+import { describeWriteState, formatWriteResult } from '../model/editing/write-message.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
-import type { OptionalKeys, Plan } from '../model/protocol.js'
+import type { OptionalKeys, Plan, WriteResult } from '../model/protocol.js'
 import { callMethod, isRetryable } from './api-client.js'
-import { changeSymbols, Icon } from './components.js'
+import { changeSymbols, focusRows, Icon } from './components.js'
 import { UnifiedDiff } from './diff-view.js'
 import { useApp } from './hooks.js'
 import { useQuery } from './use-query.js'
@@ -27,7 +28,7 @@ import { useShortKeys } from './use-short-keys.js'
  * pane.
  */
 export function PlanView(): JSX.Element {
-  const { intent, setIntent } = useApp()
+  const { intent, setIntent, writeState } = useApp()
   const { result: plan, error, isSlow, reload } = useQuery('plan', intent)
   const container = useRef<HTMLElement>(null)
   // The options change only what a restore includes. They keep their place and the focus while the
@@ -42,7 +43,11 @@ export function PlanView(): JSX.Element {
       <header>
         <h1>{plan === undefined ? 'What would change' : escapeInvisible(plan.title)}</h1>
       </header>
-      {plan !== undefined && <p class="facts">{summarizePlan(plan)} · nothing is written yet</p>}
+      {plan !== undefined && (
+        <p class="facts">
+          {summarizePlan(plan)}. {describeWriteState(writeState)}
+        </p>
+      )}
       {isSlow && <p class="late">Preparing the preview…</p>}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
       <section class="shown" ref={container} tabIndex={0} aria-label="Keys that would change">
@@ -143,24 +148,48 @@ export function PlanActions({
   /** Requests a new plan, because repeating the write of this one would fail again. */
   onStale(): void
 }): JSX.Element {
-  const { onWritten, setWrites, setCommand, intent } = useApp()
-  const [isWriting, setWriting] = useState(false)
+  const { setWrites, setCommand, intent, setIntent, setEditing, showToast } = useApp()
+  const { writeState, setWriteState } = useApp()
+  const isWriting = writeState === 'running'
   const [failure, setFailure] = useState<string>()
+  const isOpen = useRef(true)
+  useLayoutEffect(
+    () => () => {
+      isOpen.current = false
+      setWriteState((state) => (state === 'running' ? state : undefined))
+    },
+    [],
+  )
   useEffect(() => setFailure(undefined), [intent])
   useEffect(() => setCommand(plan?.command), [plan?.command, setCommand])
   const count = (plan?.writtenCount ?? 0) + (plan?.deletedCount ?? 0)
+  const onWritten = (written: WriteResult): void => {
+    const hasWritten = written.writtenCount + written.deletedCount > 0
+    if (hasWritten)
+      setWrites((writes) => [written, ...writes.filter(({ id }) => id !== written.id)])
+    setWriteState(undefined)
+    showToast(formatWriteResult(written))
+    // The user may have begun another change, which must stay open.
+    if (!isOpen.current) return
+    setIntent(undefined)
+    // If nothing was written because of a conflict, the editor stays open with its text.
+    if (hasWritten) setEditing(undefined)
+    // If the focused element has been removed, move the focus to the list.
+    requestAnimationFrame(() => document.activeElement === document.body && focusRows())
+  }
+  const onFailed = async (error: Error): Promise<void> => {
+    // A part may have been written, which `u` must then undo before any earlier change.
+    await callMethod('writes', {}).then(setWrites, () => undefined)
+    setWriteState(isRetryable(error) ? 'unconfirmed' : undefined)
+    if (isOpen.current) setFailure(error.message)
+    else showToast(`Writing failed: ${error.message}`)
+    if (!isRetryable(error)) onStale()
+  }
   const write = (): void => {
     if (plan === undefined || isWriting) return
-    setWriting(true)
+    setWriteState('running')
     setFailure(undefined)
-    callMethod('write', { plan: plan.id })
-      .then(onWritten, async (error: Error) => {
-        // A part may have been written, which `u` must then undo before any earlier change.
-        await callMethod('writes', {}).then(setWrites, () => undefined)
-        setFailure(error.message)
-        if (!isRetryable(error)) onStale()
-      })
-      .finally(() => setWriting(false))
+    void callMethod('write', { plan: plan.id }).then(onWritten, onFailed)
   }
   const isDeleting = plan !== undefined && plan.deletedCount > 0
   const verb = isDeleting && plan.writtenCount === 0 ? 'Delete' : 'Write'

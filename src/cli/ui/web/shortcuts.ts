@@ -147,7 +147,7 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
     n: ifWritable(() => app.setEditing('new')),
     d: ifWritable(() => {
       if (route.key !== undefined) app.setIntent({ what: 'delete', key: route.key })
-      else if (route.in !== '') app.setIntent({ what: 'deleteLevel', prefix: route.in })
+      else if (route.in.endsWith('/')) app.setIntent({ what: 'deleteLevel', prefix: route.in })
     }),
     x: () => navigate(toggleDeletedList(route), true),
     B: ifWritable(() => findElement('[data-does=undelete-all]')?.click()),

@@ -7,11 +7,11 @@ import { formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/tables/fitting.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { divideDatabaseFile, type FilePart, formatUsage } from '../model/cluster/space-summary.js'
-import { escapeInvisible, splitKey } from '../model/format.js'
+import { escapeInvisible } from '../model/format.js'
 import type { DatabaseCopy, SpaceUsage as SpaceResult, Usage } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
 import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
-import { useApp, useSize } from './hooks.js'
+import { useApp, useOpenKey, useSize } from './hooks.js'
 import { layOutTreemap, type Rectangle } from './treemap.js'
 import { useQuery } from './use-query.js'
 import { useShortKeys } from './use-short-keys.js'
@@ -57,7 +57,7 @@ export function SpaceView(): JSX.Element {
         {sessionInfo.kind === 'cluster' && route.at === undefined && (
           <MeasureButtons
             copy={file?.copy}
-            isFromCopy={query.result?.isFromCopy ?? false}
+            isFromCopy={query.last?.result.isFromCopy ?? false}
             refresh={query.reload}
           />
         )}
@@ -145,10 +145,8 @@ function DatabaseFileBar({ parts }: { parts: readonly FilePart[] }): JSX.Element
 
 function useOpenEntry(): (entry: Usage) => void {
   const { navigate } = useApp()
-  return ({ name, isDirectory }) => {
-    if (isDirectory) navigate({ in: name }, true)
-    else navigate({ view: 'keys', in: splitKey(name)[0], key: name }, true)
-  }
+  const openKey = useOpenKey()
+  return ({ name, isDirectory }) => (isDirectory ? navigate({ in: name }, true) : openKey(name))
 }
 
 const layOutEntries = (entries: readonly Usage[], bounds: Pick<Rectangle, 'width' | 'height'>) =>

@@ -150,11 +150,12 @@ class ListingLoader {
     this.#visibleRange = visibleRange
     // If no rows are loaded yet, `start()` is still loading them.
     if (this.#state.listing === emptyListing || this.#query.find !== undefined) return
-    // On failure, keep the loaded rows and retry the missing pages.
+    // After an outage, keep the loaded rows and retry the missing pages. A refusal withdraws them.
     this.#loadMissingPages().catch((error: Error) => {
       clearTimeout(this.#retryTimer)
       if (isRetryable(error))
         this.#retryTimer = setTimeout(() => this.setVisibleRange(this.#visibleRange), retryDelayMs)
+      else this.#updateState({ listing: emptyListing, error })
     })
   }
 
@@ -177,7 +178,12 @@ class ListingLoader {
   readonly #applyLiveUpdate = (liveUpdate: LiveUpdate): void => {
     if (this.#isLoading) this.#updatesDuringLoad.push(liveUpdate)
     const { in: prefix, at, find } = this.#query
-    if (this.#state.listing === emptyListing || (this.#isLoading && find !== undefined)) return
+    const { listing: shown, error } = this.#state
+    if (shown === emptyListing || (this.#isLoading && find !== undefined)) {
+      // An update without rows also follows a change of permissions.
+      if (error !== undefined && liveUpdate.rows === undefined) this.start()
+      return
+    }
     const changedRows = liveUpdate.rows?.filter(({ key }) => key.startsWith(prefix))
     if (changedRows?.length === 0) return
     if (changedRows !== undefined && at === undefined) {

@@ -71,6 +71,8 @@ export interface KeyDirectory {
   readonly prefix: Buffer
   /** The separator between path segments, at least one byte long. */
   readonly separator: Buffer
+  /** Whether the directory has every key that starts with `prefix`, so no separator is added. */
+  readonly isExact?: boolean
 }
 
 export interface Source {

@@ -55,3 +55,11 @@ test('a member that responds without a leader is reported with that problem', ()
     { warnings: ['no leader'] },
   ])
 })
+
+test('a member at which no login is possible without a leader has responded', () => {
+  const leaderless = { ...unreachable, isResponding: true, lacksLeader: true }
+  const problems = [leaderless, unreachable, healthy].map(
+    (view) => summarizeHealth({ members: [view] }).problem,
+  )
+  expect(problems).toEqual(['noQuorum', 'unreachable', undefined])
+})

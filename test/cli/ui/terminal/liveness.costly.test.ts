@@ -3,6 +3,7 @@
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { testDir } from '../../../support/disks/test-dirs.js'
+import { startDelayingProxy } from '../../../support/network/delaying-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { commandRunner, setUpRestrictedUser } from '../live-fixture.js'
 import { browse } from './terminal.js'
@@ -41,6 +42,17 @@ test('a restricted user starts on a readable prefix, and follows the others too'
   await screen.waitForScreen(/▸ host +old/)
   await asRoot('put /db/host new')
   await screen.waitForScreen(/▸ host +new/)
+})
+
+test('the history has a change that is made while the history is being read', async () => {
+  const { server, run } = await startServer()
+  await run('put /k old')
+  // The history takes more round trips than the value, so it is still being read after that.
+  using proxy = await startDelayingProxy(server.port, 400)
+  const screen = startBrowse(['/k'], { ETCDCTL_ENDPOINTS: `127.0.0.1:${proxy.port}` })
+  await screen.waitForScreen(/text +3 B/)
+  await run('put /k new')
+  await screen.waitForScreen(/old → new/)
 })
 
 test('a text that is no path is searched for, and a snapshot has no Cluster view', async () => {

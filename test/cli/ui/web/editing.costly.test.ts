@@ -157,6 +157,46 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/k': 'old (leased)' })
   })
 
+  test('History restores an earlier value of a deleted key', async () => {
+    for (const value of ['good', 'bad']) await cluster.put('/k', value)
+    await cluster.delete('/k')
+    await open({ key: '/k' })
+    await page.getByRole('listbox', { name: 'Changes' }).getByText('good', { exact: true }).click()
+    await page.getByTitle('Restore the value of the selected revision').click()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': 'good' })
+  })
+
+  test('Compare says where it cuts a long diff', async () => {
+    await cluster.put('/k', 'old')
+    await cluster.put('/k', 'line\n'.repeat(2100))
+    await open({ key: '/k', from: String(cluster.revision() - 1) })
+    await page.getByText('The first 2,000 of 2,101 lines').waitFor()
+  })
+
+  test('an edit that is discarded while it is written has an unknown outcome', async () => {
+    await cluster.put('/k', 'old')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await field().fill('new')
+    let release = (): void => undefined
+    const isReleased = new Promise<void>((resolve) => (release = resolve))
+    await page.route('**/ask/write', (route) => isReleased.then(() => route.continue()), {
+      times: 1,
+    })
+    await button(/^Write 1 key/).click()
+    await button('Cancel').click()
+    await page.getByRole('alert').getByText('its outcome is unknown').waitFor()
+    await button('Discard').click()
+    await page.getByRole('status').getByText('its outcome is unknown').waitFor()
+    // The outcome must not close the next editor.
+    await button('New key').click()
+    const isReported = page.getByRole('status').getByText('1 key written').waitFor()
+    release()
+    await isReported
+    expect(await field().isVisible()).toBe(true)
+  })
+
   test('restores everything deleted since the chosen row', async () => {
     for (const name of ['first', 'second', 'third']) await cluster.loseKeys(`/app/${name}`, 1)
     await open({ in: '/app/', showsDeleted: true })

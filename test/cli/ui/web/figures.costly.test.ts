@@ -47,7 +47,6 @@ describeWithBrowser('the figures of the web UI', () => {
     await click(/Measure old revisions/)
     await page.getByText(/10 B in 2 keys, .* in old revisions, as of revision 4/).waitFor()
     await run('put /c/k 4')
-    await page.reload()
     await click('Show current sizes')
     await page.getByText('15 B in 3 keys, as of revision 5').waitFor()
     const file = page.getByRole('region', { name: 'The database file' })

@@ -4,7 +4,9 @@ import path from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { liveRun } from '../../../support/cli/live-run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
+import { serverTlsFiles, tlsFixture } from '../../../support/network/tls-fixture.js'
 import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer } from '../../../support/servers/web-ui-server.js'
@@ -125,6 +127,68 @@ describeWithBrowser('the web UI', () => {
     await waitForStatus(/^ live$/)
     await asRoot('put /db/host new')
     await row(/host new/).waitFor()
+  })
+
+  test('withdraws the values after a role is revoked, and shows them when it is back', async () => {
+    const { endpoint } = await startServer()
+    const { asRoot, userEnv } = await setUpRestrictedUser(endpoint, ['/app/ --prefix'])
+    const { page, waitForStatus, row } = await openUi([], userEnv)
+    await row(/mode on/).waitFor()
+    await waitForStatus(/^ live$/)
+    await asRoot('user revoke-role eva reader')
+    await asRoot('put /app/mode off')
+    await waitForStatus(/watch denied/)
+    await page.getByRole('region', { name: 'Keys' }).getByText('Loading failed').waitFor()
+    expect(await row(/mode/).count()).toBe(0)
+    await asRoot('user grant-role eva reader')
+    await row(/mode off/).waitFor()
+  })
+
+  test('logs in with TLS and a client certificate, and edits a key', async () => {
+    const { ca, cert, key } = serverTlsFiles
+    const tls = { certFile: cert, keyFile: key, trustedCaFile: ca, clientCertAuth: true }
+    const config = { listenClientUrls: ['https://127.0.0.1:0'], ...tls }
+    const server = await startEmbedded({ storage: 'memory', config })
+    onTestFinished(() => server[Symbol.asyncDispose]())
+    const env = {
+      ETCDCTL_ENDPOINTS: `https://127.0.0.1:${server.port}`,
+      ETCDCTL_CACERT: ca,
+      ETCDCTL_CERT: tlsFixture('client.crt'),
+      ETCDCTL_KEY: tlsFixture('client.key'),
+    }
+    // The common name of the certificate is root.
+    const run = commandRunner(env)
+    for (const line of [
+      'put /k old',
+      'user add root:r',
+      'user grant-role root root',
+      'auth enable',
+    ])
+      await run(line)
+    const { page, waitForStatus, row } = await openUi(['/k', '--write'], env)
+    await waitForStatus(/^ live$/)
+    await page.getByText('1 of 1 members healthy').waitFor()
+    await page.getByRole('button', { name: 'Edit' }).click()
+    await page.getByRole('textbox', { name: 'Value' }).fill('new')
+    await page.getByRole('button', { name: /^Write 1 key/ }).click()
+    await row(/k new/).waitFor()
+    expect(await run('get /k --print-value-only')).toBe('new\n')
+  })
+
+  test('says where to type the password while the command prompts for it', async () => {
+    const { env } = await startServer()
+    const ui = liveRun(['ui', '--no-open', '--user', 'eva'], env)
+    const page = await newPage(browser)
+    onTestFinished(async () => {
+      await page.close()
+      ui.interrupt()
+      await ui.code
+    })
+    await ui.waitForOutput(/#token=\S+/)
+    await page.goto(ui.stdout().split('\n')[0] ?? '')
+    await page.getByText('type it in the terminal').waitFor()
+    ui.type('e\n')
+    await page.getByRole('searchbox').waitFor()
   })
 
   test('does not call a cluster unresponsive that rejects the password', async () => {

@@ -3,10 +3,14 @@
 
 import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
-import type { ClusterHealth, HealthSample } from '../protocol.js'
+import type { ClusterHealth, HealthSample, Outage } from '../protocol.js'
 
-/** The result of one poll. `revision` is null if no member responded. */
-export type HealthPoll = Omit<ClusterHealth, 'samples'> & { revision: number | null }
+export interface HealthPoll extends Omit<ClusterHealth, 'samples'> {
+  /** It is null if no member has returned its status. */
+  revision: number | null
+  /** Why the cluster cannot be followed, if that is so. */
+  problem: Outage['cause'] | undefined
+}
 
 /** The delay before the first poll, which gives priority to loading the first keys. */
 const firstPollDelayMs = 100
@@ -43,7 +47,7 @@ export class HealthMonitor {
     // A UI is displaying the status, so poll more often than the background timer does.
     if (this.#clock.now() - this.#polledAtMs > foregroundIntervalMs)
       this.#latestPoll = this.#startPoll()
-    const { revision: _, ...cluster } = await this.#latestPoll
+    const { revision: _, problem: _problem, ...cluster } = await this.#latestPoll
     return { ...cluster, samples: this.#samples }
   }
 
@@ -58,8 +62,8 @@ export class HealthMonitor {
     // Callers of `getHealth()` receive the error of a failed poll. The second handler also prevents
     // an unhandled rejection when there is no such caller.
     pendingPoll.then(
-      ({ revision, members, state }) => {
-        this.#hasNoQuorum = state === 'bad' && revision !== null
+      ({ revision, members, problem }) => {
+        this.#hasNoQuorum = problem === 'noQuorum'
         const memberEntries = members.map(({ name, roundTripMs, raftLag, size }) => {
           const hasResponded =
             roundTripMs !== undefined && raftLag !== undefined && size !== undefined

@@ -1,13 +1,13 @@
 // This module computes the data of the space view: how much space each entry of a directory uses,
 // together with the largest children of each entry, for drawing a treemap.
 
-import { childPrefix } from '../../../../data/keyspace/key-directory.js'
 import {
   type EntryUsage,
   measureDirectory,
 } from '../../../../data/keyspace/listing/directory-usage.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
+import { bytesToArg } from '../../../command-line/arguments/argument.js'
+import { toDirectory } from '../keys/locate.js'
 import type { SpaceUsage, Usage } from '../protocol.js'
 
 /** The maximum number of top-level entries. Smaller ones would be too small to see. */
@@ -29,12 +29,11 @@ export async function loadSpaceUsage(
   source: Pick<Source, 'usage' | 'revision'>,
   prefix: string,
 ): Promise<Omit<SpaceUsage, 'isFromCopy'>> {
-  const directory = { prefix: argToBytes(prefix), separator: Buffer.from('/') }
-  const measured = await measureDirectory(source, directory, {
+  const measured = await measureDirectory(source, toDirectory(prefix), {
     depthMax: maxDepth,
     entriesMax: maxMeasuredEntries,
   })
-  const trees = buildTrees(measured.entries, bytesToArg(childPrefix(directory)))
+  const trees = buildTrees(measured.entries, prefix)
   const entries = trees.slice(0, maxEntries).map(pruneTree)
   const total = { ...toUsage(measured.total, ''), name: prefix }
   return { entries, rest: remainingUsage(total, entries), total, revision: await source.revision() }

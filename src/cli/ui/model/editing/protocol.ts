@@ -25,7 +25,8 @@ export type RestoreIntent = { include?: OptionalKind[] } & (
   { what: 'restore'; key: string | undefined; prefix: string; at: string }
   /**
    * Restores the given deleted keys below a prefix. If `keys` is undefined, it restores all that
-   * were deleted at the revision `since` or later, or at any revision without `since`.
+   * were deleted at the revision `since` or later, or at any revision without `since`. Keys with a
+   * lease cannot be selected, so with `keys`, those deleted since `since` are offered too.
    */
   | { what: 'undelete'; prefix: string; keys: string[] | undefined; since?: number }
 )

@@ -3,7 +3,6 @@
 
 import type { DeletedKey } from '../../../../data/keyspace/deleted/deleted-keys.js'
 import { planRestoration } from '../../../../data/keyspace/deleted/plan-undelete.js'
-import { childPrefix } from '../../../../data/keyspace/key-directory.js'
 import { compareSources } from '../../../../data/keyspace/plans/compare.js'
 import { LiveLeases, requireSameCluster } from '../../../../data/keyspace/plans/kept-leases.js'
 import {
@@ -20,6 +19,7 @@ import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { Destination } from '../../../runtime/sources/destination.js'
 import { commandArgs } from '../../../runtime/suggested/command-args.js'
+import { separatorFlags } from '../equivalent-command.js'
 import { openDeletedKeys } from '../history/deleted-rows.js'
 import type { OptionalKeys, OptionalKind, RestoreIntent } from '../protocol.js'
 import { copyChange, keyCountNote, StepCollector } from './plan-steps.js'
@@ -43,9 +43,10 @@ export async function planRestoreToMoment(
   const { key, prefix } = intent
   // The command names the revision, because a time such as `20m` means another one later.
   const revision = String(await desired.revision())
-  const below = childPrefix({ prefix: argToBytes(prefix), separator: Buffer.from('/') })
   const range =
-    key === undefined ? prefixRange(below) : { key: argToBytes(key), range_end: Buffer.alloc(0) }
+    key === undefined
+      ? prefixRange(argToBytes(prefix))
+      : { key: argToBytes(key), range_end: Buffer.alloc(0) }
   const collector = new RestoreCollector(intent, destination)
   const { leases } = collector
   if (leases === 'keep') await requireSameCluster(desired, destination)
@@ -69,7 +70,7 @@ export async function planRestoreToMoment(
   if (key === undefined) {
     // Without `--force`, `--prune` refuses the root, and with `--yes` any final separator.
     const pruneFlags = prune ? ['--prune', '--force'] : []
-    args = commandArgs(['rollback'], [bytesToArg(below)], [...flags, ...pruneFlags])
+    args = commandArgs(['rollback'], [prefix], [...flags, ...pruneFlags, ...separatorFlags(prefix)])
   } else if (steps.some(({ value }) => value === undefined)) args = commandArgs(['del'], [key])
   else {
     const slashesBelow = await countSlashesBelow(key, [current, desired])
@@ -90,7 +91,7 @@ export async function planRestoreOfDeleted(
   destination: Destination,
 ): Promise<RestorePlan> {
   const { prefix, keys, since } = intent
-  const deleted = await openDeletedKeys(source, { prefix, since })
+  const deleted = await openDeletedKeys(source, { prefix, since: keys ? undefined : since })
   const collector = new RestoreCollector(intent, destination)
   const selection = keys && new DeletedSelection(keys)
   let hasLeasedKeys = false
@@ -99,14 +100,16 @@ export async function planRestoreOfDeleted(
       const item = planRestoration(deletedKey, collector.leases)
       const isLeased = deletedKey.kv.lease !== 0n
       hasLeasedKeys ||= isLeased
+      const isOffered = isLeased && deletedKey.deletion.revisionBefore + 1 >= (since ?? Infinity)
+      if (isOffered && !isSkipped(item)) selection?.add(deletedKey)
       selection?.observe(deletedKey, item)
-      if (selection?.has(deletedKey) === false) continue
+      if (selection?.has(deletedKey) === false && !isOffered) continue
       if (isLeased) collector.offer('leased', item.key)
       collector.add(item)
     }
   }
   const { steps, notes, options } = await collector.finish()
-  const targets = selection?.toTargets(prefix) ?? [{ path: prefix, flags: sinceFlags(since) }]
+  const targets = selection?.toTargets(prefix) ?? [directoryTarget(prefix, since)]
   const leaseFlags = hasLeasedKeys ? collector.leaseFlags : []
   const commands = targets.map(({ path, flags }) =>
     commandArgs(['rollback'], [path], ['--deleted', ...flags, ...leaseFlags]),
@@ -176,6 +179,10 @@ class DeletedSelection {
     this.#slashesBelow = new Map(keys.map((key) => [key, 0]))
   }
 
+  add({ kv }: DeletedKey): void {
+    this.#slashesBelow.set(bytesToArg(kv.key), 0)
+  }
+
   has({ kv }: DeletedKey): boolean {
     return this.#slashesBelow.has(bytesToArg(kv.key))
   }
@@ -199,7 +206,7 @@ class DeletedSelection {
    */
   toTargets(prefix: string): { path: string; flags: string[] }[] {
     if (this.#newestOther < this.#oldestSelected && this.#oldestSelected !== Infinity)
-      return [{ path: prefix, flags: sinceFlags(this.#oldestSelected + 1) }]
+      return [directoryTarget(prefix, this.#oldestSelected + 1)]
     return [...this.#slashesBelow].map(([path, slashes]) => ({
       path,
       flags: singleKeyFlags(path, slashes),
@@ -207,8 +214,10 @@ class DeletedSelection {
   }
 }
 
-const sinceFlags = (since: number | undefined): string[] =>
-  since === undefined ? [] : ['--since', String(since)]
+const directoryTarget = (path: string, since: number | undefined) => ({
+  path,
+  flags: [...(since === undefined ? [] : ['--since', String(since)]), ...separatorFlags(path)],
+})
 
 /**
  * `rollback KEY` also restores the keys below `KEY/`, and treats a key that ends with the separator

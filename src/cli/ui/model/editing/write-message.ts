@@ -25,3 +25,14 @@ export function formatWriteResult({
   ]
   return `${outcomes.join(', ')}${skippedNote}. Press u to undo`
 }
+
+/** A write is `unconfirmed` if it has failed without a response that says what was written. */
+export type WriteState = 'running' | 'unconfirmed' | undefined
+
+/** Says what is known about a change that has not been confirmed as written. */
+export function describeWriteState(state: WriteState): string {
+  if (state === undefined) return 'Nothing is written yet.'
+  return state === 'running'
+    ? 'The write has been sent, and its outcome is unknown until the cluster responds.'
+    : 'The outcome of the write is unknown.'
+}

@@ -4,8 +4,9 @@
 import type { DeletedKey, DeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
+import { bytesToArg } from '../../../command-line/arguments/argument.js'
 import { maxPageRows } from '../keys/listing.js'
+import { toDirectory } from '../keys/locate.js'
 import { previewValue } from '../keys/preview.js'
 import type { DeletedList, DeletedRow, Row } from '../protocol.js'
 import type { Interval } from './revision-times.js'
@@ -20,7 +21,7 @@ export async function openDeletedKeys(
 ): Promise<DeletedKeys> {
   const { findDeletedKeys } = await import('../../../../data/keyspace/deleted/deleted-keys.js')
   return findDeletedKeys(source, {
-    directory: { prefix: argToBytes(prefix), separator: Buffer.from('/') },
+    directory: toDirectory(prefix),
     since: since === undefined ? undefined : { revision: since },
     // The present time is needed only to resolve a time in `since`.
     now: 0,

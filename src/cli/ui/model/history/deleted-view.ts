@@ -43,7 +43,9 @@ export function restoreSelected(
   const [newest] = rows
   if (choice === undefined && newest !== undefined && newest.sinceCount > keys.length)
     return restoreSince(prefix, newest)
-  return { intent: { what: 'undelete', prefix, keys }, count: keys.length }
+  const oldest = rows.findLast(({ key }) => key === keys.at(-1))
+  const since = oldest && { since: oldest.revisionBefore + 1 }
+  return { intent: { what: 'undelete', prefix, keys, ...since }, count: keys.length }
 }
 
 /** Returns the selection with `key` added, or removed if it was selected. */

@@ -1,4 +1,4 @@
-// This module lists a directory, which is a key prefix that ends with `/`. It returns either only
+// This module lists a directory, which is a key prefix. It returns either only
 // the subdirectories, for a tree, or all entries in order and a page at a time, for a list.
 
 import { listDirectory } from '../../../../data/keyspace/listing/list-directory.js'
@@ -8,9 +8,10 @@ import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { DirectoryEntry, EntryPage, Methods } from '../protocol.js'
 import { compareKeys } from './listing.js'
+import { toDirectory } from './locate.js'
 import { seekToOffset } from './seek.js'
 
-const separator = Buffer.from('/')
+const slash = '/'.charCodeAt(0)
 
 /** The maximum number of subdirectories to return for one directory. */
 const maxSubdirectories = 2000
@@ -41,7 +42,7 @@ export async function listSubdirectories(
 
 async function scanSubdirectories(source: Source, prefix: string): Promise<Subdirectories> {
   const names: string[] = []
-  const directory = { prefix: argToBytes(prefix), separator }
+  const directory = toDirectory(prefix)
   let scannedCount = 0
   for await (const batch of listDirectory(source, directory, { depthMax: 1 })) {
     for (const { isDirectory, path } of batch)
@@ -121,11 +122,7 @@ async function* listEntriesFrom(
   from: Buffer | '' | undefined,
 ): AsyncGenerator<DirectoryEntry[]> {
   const options = { depthMax: 1, ...(from && { from }) }
-  for await (const batch of listDirectory(
-    source,
-    { prefix: argToBytes(prefix), separator },
-    options,
-  )) {
+  for await (const batch of listDirectory(source, toDirectory(prefix), options)) {
     yield batch.map(({ isDirectory, path }) => ({
       path: prefix + bytesToArg(path),
       isDirectory,
@@ -138,4 +135,4 @@ async function* listEntriesFrom(
  * the next possible key for a key.
  */
 const firstKeyAfter = (entryPath: Buffer): Buffer =>
-  entryPath.at(-1) === separator[0] ? prefixEnd(entryPath) : keyAfter(entryPath)
+  entryPath.at(-1) === slash ? prefixEnd(entryPath) : keyAfter(entryPath)

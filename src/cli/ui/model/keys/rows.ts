@@ -8,6 +8,7 @@ import {
   mergeByKey,
 } from '../../../../data/keyspace/plans/compare.js'
 import type { ComparableSource, Source } from '../../../../data/keyspace/sources/source.js'
+import { JsonText } from '../../../../data/values/json-text.js'
 import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
@@ -177,10 +178,7 @@ interface SearchQuery {
   readonly getLatest?: Source['get'] | undefined
 }
 
-/**
- * Streams the keys below `prefix` whose name or value contains `text`. The match ignores case if
- * `text` is ASCII.
- */
+/** Streams the keys below `prefix` whose name or value contains `text`, in any case. */
 export async function* searchRows(
   source: Pick<Source, 'keyValues'>,
   { prefix, text, getLatest }: SearchQuery,
@@ -223,8 +221,8 @@ async function toMatchRows(
 
 /**
  * Returns a matcher for `text` in a value, or in a name after `prefix`. A text that begins with `/`
- * may be the start of a path, so it is matched against the whole key. Bytes are compared as latin1,
- * so that text is also found inside binary values.
+ * may be the start of a path, so it is matched against the whole key. Text is also found inside
+ * binary values, and in JSON that has escapes for it.
  */
 export function createTextMatcher({
   prefix,
@@ -234,11 +232,13 @@ export function createTextMatcher({
   text: string
 }): (kv: KeyValueView) => boolean {
   const nameOffset = text.startsWith('/') ? 0 : argToBytes(prefix).length
-  const needle = argToBytes(text)
-  const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  // A non-ASCII letter consists of several bytes, which the `i` flag cannot fold correctly.
-  const isAscii = needle.every((byte) => byte < 0x80)
-  const regex = new RegExp(pattern, isAscii ? 'i' : '')
-  const containsText = (data: Buffer): boolean => regex.test(data.toString('latin1'))
-  return ({ key, value }) => containsText(key.subarray(nameOffset)) || containsText(value)
+  const regex = new RegExp(text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'iu')
+  // Decoding as latin1 is much faster, and suffices to find ASCII.
+  const isAscii = argToBytes(text).every((byte) => byte < 0x80)
+  const containsText = (data: Buffer): boolean =>
+    regex.test(isAscii ? data.toString('latin1') : bytesToArg(data))
+  const containsEscapedText = (data: Buffer): boolean =>
+    data.includes('\\') && regex.test(JsonText.parse(data.toString())?.unescaped().text ?? '')
+  return ({ key, value }) =>
+    containsText(key.subarray(nameOffset)) || containsText(value) || containsEscapedText(value)
 }

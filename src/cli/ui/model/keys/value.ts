@@ -69,13 +69,17 @@ export async function loadValueDetails(
   return {
     ...metadata,
     kind: kind ?? (isObject ? 'JSON' : 'text'),
-    decoded: object === undefined ? undefined : decoder.renderText(value, key),
+    decoded: object === undefined ? undefined : renderDecoded(decoder, { key, value }),
     stored,
     isText: isCompleteText,
     isTruncated: value.length > maxDisplayedBytes && !isCompleteText,
     imageUrl: imageFormat && `data:${imageFormat[0]};base64,${value.toString('base64')}`,
   }
 }
+
+/** Escapes in JSON are shown as their characters, which is how a search finds them. */
+const renderDecoded = (decoder: ValueDecoder, { key, value }: Record<'key' | 'value', Buffer>) =>
+  decoder.searchableText(value, key, () => undefined)
 
 /** Returns the seconds that a lease has left, or undefined if the cluster does not report them. */
 export async function loadRemainingTtl(
@@ -174,7 +178,7 @@ export async function diffValues(
   const isText = values.every((value) => value === undefined || textOf(value) !== undefined)
   const isJson = values.every((value) => value && classifyValue(value).kind === 'json')
   const texts = mapPair(values, (value) =>
-    isDecodable(value) ? decoder.renderText(value, key) : storedText(value),
+    isDecodable(value) ? renderDecoded(decoder, { key, value }) : storedText(value),
   )
   const decodedLines = mapPair(texts, toLines)
   // The decoded form of a Kubernetes object leaves out `managedFields` on purpose.

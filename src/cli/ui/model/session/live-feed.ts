@@ -3,6 +3,7 @@
 // observed, because etcd stores no timestamps.
 
 import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
+import { causeChain } from '../../../../platform/operating-error.js'
 import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
 import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
@@ -78,7 +79,7 @@ export class LiveFeed {
 
   /**
    * Watches for changes after `revision` until `close()` is called. If changes were compacted, the
-   * cluster was restored or more keys must be watched, it calls `reopen` for the current revision,
+   * cluster was restored or other keys must be watched, it calls `reopen` for the current revision,
    * makes the UIs reload, and continues from there.
    */
   async watch({ revision, reopen, ...cluster }: WatchOptions): Promise<void> {
@@ -101,8 +102,11 @@ export class LiveFeed {
         this.#requestReload()
       } catch (error) {
         this.#setWatchProblem(problemOfFailure(error))
-        // The reload makes the UIs show the refusal instead of outdated keys.
-        if (isAccessRefused(error)) this.#requestReload()
+        if (isAccessRefused(error)) {
+          // The UIs reload to show the refusal instead of outdated keys, and again when it is over.
+          this.#requestReload()
+          end ??= 'rangesChanged'
+        }
         // An abort is ignored here, because the loop checks the signal.
         await pause({ clock: this.#clock }, watchRetryMs, { signal }).catch(() => undefined)
       }
@@ -114,10 +118,13 @@ export class LiveFeed {
     this.#watch.include(range)
   }
 
+  /** Takes a failed request into account, whose cause may be a revoked permission. */
+  recordFailure(error: unknown): void {
+    if (causeChain(error).some(isAccessRefused)) void this.#watch.checkPermissions()
+  }
+
   /** Takes a poll into account, because a watch does not notice that its member has gone silent. */
-  recordHealth({ state, revision }: Pick<HealthPoll, 'state' | 'revision'>): void {
-    const cause = revision === null ? 'unreachable' : 'noQuorum'
-    const problem = state === 'bad' ? cause : undefined
+  recordHealth({ state, problem }: Pick<HealthPoll, 'state' | 'problem'>): void {
     if (problem !== this.#healthProblem) this.#scheduleFlush()
     this.#healthProblem = problem
     if (state === 'good') this.#confirmIfLive()

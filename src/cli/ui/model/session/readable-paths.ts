@@ -8,6 +8,7 @@ import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.
 import type { CommandContext } from '../../../command.js'
 import { bytesToArg } from '../../../command-line/arguments/argument.js'
 import { ignoreDenial } from '../keys/locate.js'
+import type { DirectoryEntry } from '../protocol.js'
 
 /** The maximum number of paths to find. Each may take a request. */
 const maxPaths = 100
@@ -41,12 +42,14 @@ export async function findReadableRanges(ctx: CommandContext): Promise<readonly 
  * Returns the largest directories that the user may list, and then the other readable keys.
  * Returns undefined if the user may read all keys, or if the permissions are unknown.
  */
-export async function findReadablePaths(ctx: CommandContext): Promise<string[] | undefined> {
+export async function findReadablePaths(
+  ctx: CommandContext,
+): Promise<DirectoryEntry[] | undefined> {
   if ((await findUserName(ctx)) === undefined) return undefined
   const connection = await ctx.connect()
   const call = ctx.commandTimeout()
   if (await mayReadFirstKey(connection, call)) return undefined
-  const paths: string[] = []
+  const paths: DirectoryEntry[] = []
   for (const range of await findReadableRanges(ctx)) {
     for await (const path of listPaths(connection, range, call)) {
       if (paths.length === maxPaths) break
@@ -54,7 +57,7 @@ export async function findReadablePaths(ctx: CommandContext): Promise<string[] |
     }
     if (paths.length === maxPaths) break
   }
-  return paths.sort((a, b) => Number(b.endsWith('/')) - Number(a.endsWith('/')))
+  return paths.sort((a, b) => Number(b.isDirectory) - Number(a.isDirectory))
 }
 
 /** The roles alone do not show this, because they have no effect while authentication is off. */
@@ -68,7 +71,7 @@ async function* listPaths(
   { kv }: Connection,
   range: KeyRange,
   call: CallOptions,
-): AsyncGenerator<string, void, undefined> {
+): AsyncGenerator<DirectoryEntry, void, undefined> {
   let { key: next } = range
   while (rangeContains(range, singleKeyRange(next))) {
     // A granted directory is listed even if it has no keys yet.
@@ -79,7 +82,8 @@ async function* listPaths(
     const directory = largestDirectory(key, range)
     // A single key that ends with a slash would be taken for a readable directory.
     const path = bytesToArg(directory ?? key)
-    if (directory !== undefined || !path.endsWith('/')) yield path
+    if (directory !== undefined || !path.endsWith('/'))
+      yield { path, isDirectory: directory !== undefined }
     next = directory === undefined ? keyAfter(key) : prefixRange(directory).range_end
   }
 }
@@ -90,5 +94,7 @@ function largestDirectory(key: Buffer, range: KeyRange): Buffer | undefined {
     const directory = key.subarray(0, slash + 1)
     if (rangeContains(range, prefixRange(directory))) return directory
   }
-  return undefined
+  // A role may grant a prefix without a final slash, and adjacent prefixes merge into one range.
+  const isPrefix = key.length === range.key.length && key.length === range.range_end.length
+  return isPrefix && !isOpenEnd(range.range_end) ? key : undefined
 }

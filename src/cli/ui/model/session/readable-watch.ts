@@ -3,7 +3,7 @@
 // and for each other range that a UI has read: a role may be granted later, and the roles of a user
 // with a token are unknown.
 
-import { isPermissionDenied } from '../../../../connection/auth/login.js'
+import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Connection } from '../../../../connection/connect.js'
 import { cancellationError } from '../../../../connection/errors.js'
 import { followRange, type Loss } from '../../../../connection/watch/live/follow-range.js'
@@ -15,8 +15,13 @@ import { rangeContains } from './readable-paths.js'
 /** The maximum number of ranges to remember as read. The oldest one is forgotten first. */
 const maxReadRanges = 100
 
-/** `extended` means that a UI has read a range that is not watched. */
-export type WatchEnd = Loss['cause'] | 'extended' | 'closed'
+/** etcd checks permissions before revisions, so a read at this revision tests only those. */
+const futureRevision = String(Number.MAX_SAFE_INTEGER)
+
+const probeTimeoutMs = 5000
+
+/** `rangesChanged` means that a UI has read an unwatched range, or may not read a watched one. */
+export type WatchEnd = Loss['cause'] | 'rangesChanged' | 'closed'
 
 export interface WatchedCluster {
   readonly connection: Connection
@@ -33,6 +38,7 @@ interface WatchListener {
 
 /** The watches that run together, and end together. */
 interface WatchGroup {
+  readonly connection: Connection
   readonly ranges: readonly KeyRange[]
   /** The ranges whose watch is not established. */
   readonly waiting: Set<KeyRange>
@@ -63,13 +69,26 @@ export class ReadableWatch {
     return this.#runGroup(connection, [...granted, ...others], revision)
   }
 
-  /** Records that a UI has read `range`. If it is not watched, `run()` returns `extended`. */
+  /** Records that a UI has read `range`. If it is not watched, `run()` returns `rangesChanged`. */
   include(range: KeyRange): void {
     if (!isCovered(range, this.#readRanges)) {
       const others = this.#readRanges.filter((other) => !rangeContains(range, other))
       this.#readRanges = [...others, range].slice(-maxReadRanges)
     }
-    if (this.#group && !isCovered(range, this.#group.ranges)) this.#group.end('extended')
+    if (this.#group && !isCovered(range, this.#group.ranges)) this.#group.end('rangesChanged')
+  }
+
+  /** Ends the watches if one is no longer permitted, because etcd lets it continue. */
+  async checkPermissions(): Promise<void> {
+    const group = this.#group
+    if (group === undefined) return
+    for (const range of group.ranges) {
+      const request = { ...range, revision: futureRevision, serializable: true }
+      const probe = group.connection.kv.range(request, { deadlineMs: probeTimeoutMs })
+      if (!(await probe.then(() => false, isAccessRefused))) continue
+      this.#readRanges = this.#readRanges.filter((other) => !rangeContains(range, other))
+      return group.end('rangesChanged')
+    }
   }
 
   close(): void {
@@ -85,12 +104,12 @@ export class ReadableWatch {
     if (this.#isClosed) return 'closed'
     if (ranges.length === 0) this.#listener.onState('watchDenied')
     const controller = new AbortController()
+    const { signal } = controller
     try {
       return await new Promise<WatchEnd>((end, reject) => {
-        const group = { ranges, waiting: new Set(ranges), signal: controller.signal, end }
+        const group = { connection, ranges, waiting: new Set(ranges), signal, end }
         this.#group = group
-        for (const range of ranges)
-          this.#watchRange(connection, { range, revision, group }).then(end, reject)
+        for (const range of ranges) this.#watchRange(group, range, revision).then(end, reject)
       })
     } finally {
       this.#group = undefined
@@ -99,10 +118,10 @@ export class ReadableWatch {
   }
 
   async #watchRange(
-    connection: Connection,
-    { range, revision, group }: { range: KeyRange; revision: number; group: WatchGroup },
+    { connection, waiting, signal }: WatchGroup,
+    range: KeyRange,
+    revision: number,
   ): Promise<WatchEnd> {
-    const { waiting, signal } = group
     const onRunning = (): void => {
       waiting.delete(range)
       if (waiting.size === 0) this.#listener.onState(undefined)

@@ -41,8 +41,8 @@ export class SourceCache {
   /** The open sources, with the most recently used one last. */
   readonly #sources = new Map<Moment, Promise<Source>>()
   #usesSerializableReads = false
-  /** The names and sizes of a backup's files, which change whenever it grows or is pruned. */
-  #backupFingerprint: string | undefined
+  /** The state of the file or backup at the last `refreshIfChanged()`. */
+  #fingerprint: Fingerprint | undefined
 
   constructor(deps: SourceCacheDeps) {
     this.#deps = deps
@@ -58,6 +58,7 @@ export class SourceCache {
       this.#usesSerializableReads = hasNoQuorum()
       await this.clear()
     }
+    await this.#rejectReplacedFile()
     const source = await this.#getOrOpen(moment)
     if (moment !== undefined || spec !== undefined) return source
     const isCurrent = live.isWatching && (await source.revision()) >= live.revision
@@ -90,23 +91,22 @@ export class SourceCache {
     return this.#getOrOpen(undefined)
   }
 
-  /**
-   * Clears the cache if the backup has changed, since a backup keeps growing while it is viewed. A
-   * snapshot file never changes.
-   */
-  async refreshIfBackupChanged(): Promise<void> {
+  /** Clears the cache if the backup has grown or the file was replaced. */
+  async refreshIfChanged(): Promise<void> {
     const { spec, ctx } = this.#deps
     if (spec?.kind !== 'path') return
-    const [{ isBackup }, { openStore }] = await Promise.all([
-      import('../../../../data/keyspace/backups/backup-source.js'),
-      import('../../../../data/backup/store/open-store.js'),
-    ])
-    if (!(await isBackup(spec.path, ctx.files))) return
-    const files = await (await openStore(spec.path, ctx)).list()
-    const fingerprint = files.map(({ name, size }) => `${name} ${size}`).join()
-    if (this.#backupFingerprint !== undefined && this.#backupFingerprint !== fingerprint)
-      await this.clear()
-    this.#backupFingerprint = fingerprint
+    const fingerprint = await readFingerprint(spec.path, ctx)
+    const isChanged = this.#fingerprint && this.#fingerprint.text !== fingerprint.text
+    this.#fingerprint = fingerprint
+    if (isChanged) await this.clear()
+  }
+
+  /** The revisions of a backup stay the same as it grows, but another file has other revisions. */
+  async #rejectReplacedFile(): Promise<void> {
+    const { spec, ctx } = this.#deps
+    if (spec?.kind !== 'path' || this.#fingerprint?.isBackup !== false) return
+    if ((await describeFile(spec.path, ctx)) !== this.#fingerprint.text)
+      throw new ScreenError(`${spec.path} has changed since it was opened; reload to reread it`)
   }
 
   /**
@@ -152,6 +152,31 @@ export class SourceCache {
     for (const moment of moments) this.#sources.delete(moment)
     for (const source of sources) await (await source?.catch(() => undefined))?.close()
   }
+}
+
+interface Fingerprint {
+  readonly isBackup: boolean
+  readonly text: string
+}
+
+async function readFingerprint(path: string, ctx: CommandContext): Promise<Fingerprint> {
+  const [{ isBackup }, { openStore }] = await Promise.all([
+    import('../../../../data/keyspace/backups/backup-source.js'),
+    import('../../../../data/backup/store/open-store.js'),
+  ])
+  if (!(await isBackup(path, ctx.files)))
+    return { isBackup: false, text: await describeFile(path, ctx) }
+  const files = await (await openStore(path, ctx)).list()
+  return { isBackup: true, text: files.map(({ name, size }) => `${name} ${size}`).join() }
+}
+
+/** Returns a text that changes when a file, or the database of a data directory, is written. */
+async function describeFile(path: string, { files }: CommandContext): Promise<string> {
+  const own = await files.stat(path)
+  // The path below is invalid if `member` is a file, as it may be in an export.
+  const database = own?.isDirectory && (await files.stat(`${path}/member/snap/db`).catch(() => {}))
+  const stat = database || own
+  return `${stat?.inode} ${stat?.size} ${stat?.modifiedNs}`
 }
 
 function specAtMoment(spec: SourceSpec | undefined, at: Moment): SourceSpec | undefined {

@@ -8,6 +8,7 @@ import { isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import { causeChain, hasErrorCode } from '../../../../platform/operating-error.js'
+import type { Clock } from '../../../../platform/time/clock.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
@@ -17,7 +18,6 @@ import { currentClusterOf } from '../../../runtime/sources/sources.js'
 import { formatSuggestedCommand, localShell } from '../../../runtime/suggested/suggested-command.js'
 import { type ClusterDeps, createClusterHandlers } from '../cluster/handlers.js'
 import { createEditingHandlers, type EditingDeps } from '../editing/handlers.js'
-import { splitKey } from '../format.js'
 import { findAdjacentChange } from '../history/adjacent-change.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
@@ -25,7 +25,7 @@ import { hasDeletedKeys } from '../history/deleted-view.js'
 import { findRecentChanges } from '../history/recent-changes.js'
 import { TimelineLoader } from '../history/timeline-loader.js'
 import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
-import { ignoreDenial, locatePath, withTrailingSlash } from '../keys/locate.js'
+import { ignoreDenial, locatePath } from '../keys/locate.js'
 import { listRows, streamChangedRows, toRow } from '../keys/rows.js'
 import { searchKeys } from '../keys/search.js'
 import {
@@ -36,6 +36,7 @@ import {
 } from '../keys/value.js'
 import type {
   ClusterMethods,
+  DirectoryEntry,
   EditingMethods,
   Methods,
   Moment,
@@ -104,25 +105,41 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     openAt: (at) => cache.at(at),
   })
   const { hasNoQuorum } = cluster
-  let readablePaths: string[] | undefined
-  const readablePath = (): string => readablePaths?.[0] ?? deps.path
+  let readablePaths: DirectoryEntry[] | undefined
+  const readablePath = (): string => readablePaths?.[0]?.path ?? deps.path
+  const locate: Locator = (source, path) => locatePath(source, path, readablePaths)
+  const refreshReadablePaths = async () => {
+    // Roles cannot be read without a quorum.
+    if (isCluster && !hasNoQuorum()) readablePaths = await findReadablePaths(ctx)
+    return readablePaths
+  }
+  const reopen = async (): Promise<number> => {
+    await refreshReadablePaths()
+    await cache.clear()
+    return (await cache.at(undefined)).revision()
+  }
   const cache: SourceCache = new SourceCache({ ctx, spec: file, live, readablePath, hasNoQuorum })
   const folder = isCluster ? ctx.settings.context?.backupLocation : file.path
   const timeline = new TimelineLoader(ctx, { isCluster, folder, live, readablePath })
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
     ctx.forgetFailedLogin()
-    await cache.refreshIfBackupChanged()
-    // Roles may have changed since the last call, but they cannot be read without a quorum.
-    const paths = isCluster && !hasNoQuorum() ? await findReadablePaths(ctx) : readablePaths
-    readablePaths = paths
+    await cache.refreshIfChanged()
+    const paths = await refreshReadablePaths()
     const isFirst = initialInfo === undefined
-    initialInfo ??= loadInitialInfo({ ...deps, path: deps.path || readablePath() }, cache).then(
-      async (info) => {
-        if (isCluster) await startWatching({ live, ctx, cache }, info.revision)
-        return info
-      },
-    )
+    const path = deps.path || readablePath()
+    initialInfo ??= loadInitialInfo({ ...deps, path }, cache, locate).then(async (info) => {
+      if (!isCluster) return info
+      // The feed reports its failures to the UIs, so this promise never rejects.
+      void live.watch({
+        connection: await ctx.connect(),
+        range: prefixRange(Buffer.alloc(0)),
+        revision: info.revision,
+        findReadableRanges: () => findReadableRanges(ctx),
+        reopen,
+      })
+      return info
+    })
     const info = await initialInfo.catch((error) => {
       initialInfo = undefined
       if (deps.path !== '' || !isPermissionDenied(error)) throw error
@@ -139,11 +156,17 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     cache,
     start,
   })
-  const keyMethods = withReopenRetry(cache, keyHandlers({ cache, timeline, live }, deps))
-  const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
+  const keyMethods = withReopenRetry(cache, keyHandlers({ cache, timeline, live, locate }, deps))
+  const fail = (error: unknown): Promise<never> => {
+    live.recordFailure(error)
+    return throwWithDiagnosis(error, ctx)
+  }
+  const keyStreams = keyStreamHandlers({ cache, clock: ctx.clock, fail }, keyMethods)
   return {
-    methods: withDiagnosis(ctx, {
+    methods: withFailureHandler(fail, {
       async start({ includeRows = false }) {
+        // Space begins with the current sizes in a page that has just been loaded.
+        await cluster.methods.discardCopy({})
         const info = await start()
         const { prefix, key: near, at } = info
         const params = { prefix, near, after: undefined, at, max: initialRowCount }
@@ -196,27 +219,43 @@ const withHealthRecorded = (deps: SessionDeps, live: LiveFeed): SessionDeps => (
 
 /** Returns the handlers of slow queries, which stream their results incrementally. */
 function keyStreamHandlers(
-  ctx: CommandContext,
-  cache: SourceCache,
+  { cache, clock, fail }: { cache: SourceCache; clock: Clock; fail: FailureHandler },
   keyMethods: Pick<MethodHandlers, 'rows'>,
 ): Omit<StreamHandlers, 'live'> {
   return {
-    find: (params, signal) =>
-      streamWithDiagnosis(ctx, () => searchKeys(cache, params, { clock: ctx.clock, signal })),
-    changes: (params) =>
-      streamWithDiagnosis(ctx, async function* () {
+    async *find(params, signal) {
+      try {
+        yield* searchKeys(cache, params, { clock, signal })
+      } catch (error) {
+        await fail(error)
+      }
+    },
+    async *changes(params) {
+      try {
         // Reading one row first makes the cache switch to the backup if the cluster has compacted
         // this moment.
         const { prefix, after, at } = params
         await keyMethods.rows({ prefix, after, at, max: 1 })
-        const sources = { older: await cache.at(params.at), now: await cache.at(undefined) }
-        yield* streamChangedRows(sources, params, ctx.clock)
-      }),
+        const sources = { older: await cache.at(at), now: await cache.at(undefined) }
+        yield* streamChangedRows(sources, params, clock)
+      } catch (error) {
+        await fail(error)
+      }
+    },
   }
 }
 
+type Locator = (source: Source, path: string) => Promise<PathLocation>
+
+interface KeyReaders {
+  readonly cache: SourceCache
+  readonly timeline: TimelineLoader
+  readonly live: LiveFeed
+  readonly locate: Locator
+}
+
 function keyHandlers(
-  { cache, timeline, live }: { cache: SourceCache; timeline: TimelineLoader; live: LiveFeed },
+  { cache, timeline, live, locate }: KeyReaders,
   { file, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
@@ -235,12 +274,16 @@ function keyHandlers(
       return cache.withLatest((source) => findAdjacentChange(source, { prefix, revision, step }))
     },
     async locate({ path, at }) {
-      const location = await locatePath(await cache.at(at), path)
-      if (location !== undefined || !path.endsWith('/')) return location
+      const source = await cache.at(at)
+      const location = await locate(source, path)
+      if (location.key !== undefined) return location
+      const range = prefixRange(argToBytes(location.prefix))
+      if ((await source.countKeys([range]).catch(ignoreDenial))?.[0]) return location
+      if (location.prefix !== path) return undefined
       // A directory whose keys were all deleted is opened too, so that they can be restored.
       const query = { prefix: path, isRecent: false, timeOf: () => undefined }
       const deleted = await cache.withLatest((it) => listDeletedKeys(it, query)).catch(ignoreDenial)
-      return deleted && hasDeletedKeys(deleted) ? { prefix: path, key: undefined } : undefined
+      return deleted && hasDeletedKeys(deleted) ? location : undefined
     },
     async levels({ prefix, at }) {
       // List both states, so that directories created or deleted since the moment appear with their
@@ -326,24 +369,12 @@ function withReopenRetry<A extends Partial<MethodHandlers>>(cache: SourceCache, 
   })
 }
 
-/** Wraps handlers so that their errors carry the same diagnosis as on the command line. */
-function withDiagnosis(ctx: CommandContext, handlers: MethodHandlers): MethodHandlers {
-  return wrapHandlers(handlers, (invoke) =>
-    invoke().catch((error) => throwWithDiagnosis(error, ctx)),
-  )
-}
+type FailureHandler = (error: unknown) => Promise<never>
 
-async function* streamWithDiagnosis<T>(
-  ctx: CommandContext,
-  openStream: () => AsyncIterable<T>,
-): AsyncGenerator<T, void, undefined> {
-  try {
-    yield* openStream()
-  } catch (error) {
-    await throwWithDiagnosis(error, ctx)
-  }
-}
+const withFailureHandler = (fail: FailureHandler, handlers: MethodHandlers): MethodHandlers =>
+  wrapHandlers(handlers, (invoke) => invoke().catch(fail))
 
+/** Throws an error with the same diagnosis as on the command line. */
 async function throwWithDiagnosis(error: unknown, ctx: CommandContext): Promise<never> {
   if (error instanceof ScreenError) throw error
   const { explainError } = await import('../../../advice/explain-error.js')
@@ -373,6 +404,7 @@ type InitialInfo = Omit<SessionInfo, 'writes' | 'rows'>
 async function loadInitialInfo(
   { ctx, file, path, ...deps }: SessionDeps,
   cache: SourceCache,
+  locate: Locator,
 ): Promise<InitialInfo> {
   const source = await cache.at(undefined)
   const isCluster = file === undefined
@@ -388,38 +420,11 @@ async function loadInitialInfo(
     command: isCluster ? formatSuggestedCommand([], ctx) : 'tsctl',
     shell: localShell(),
     from: file?.path,
-    ...(await findStartLocation(source, path)),
+    ...(await locate(source, path)),
     at: initialRevision < revision ? String(initialRevision) : undefined,
     canWrite: deps.canWrite && isCluster && refusal === undefined,
     refusal: refusal?.message,
     protected: [...(connection?.guard?.protectedPrefixes ?? [])],
     revision,
   }
-}
-
-/** Any path that is not a key is shown as a directory, even if it has no keys yet. */
-async function findStartLocation(source: Source, path: string): Promise<PathLocation> {
-  const prefix = withTrailingSlash(path)
-  const kvs = prefix === path ? [] : await source.get([argToBytes(path)]).catch(ignoreDenial)
-  return kvs?.[0] === undefined
-    ? { prefix, key: undefined }
-    : { prefix: splitKey(path)[0], key: path }
-}
-
-async function startWatching(
-  { live, ctx, cache }: { live: LiveFeed; ctx: CommandContext; cache: SourceCache },
-  revision: number,
-): Promise<void> {
-  const connection = await ctx.connect()
-  // The feed reports its failures to the UIs, so this promise never rejects.
-  void live.watch({
-    connection,
-    range: prefixRange(Buffer.alloc(0)),
-    revision,
-    findReadableRanges: () => findReadableRanges(ctx),
-    async reopen() {
-      await cache.clear()
-      return (await cache.at(undefined)).revision()
-    },
-  })
 }

@@ -1,6 +1,7 @@
 // These tests check what a restore includes, and that its equivalent command does the same.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { describeReadOnlyRestore } from '../../../../../src/cli/ui/model/editing/read-only.js'
+import { equivalentCommand } from '../../../../../src/cli/ui/model/equivalent-command.js'
 import {
   restoreSelected,
   restoreSince,
@@ -104,6 +105,49 @@ test.each(similarKeys)('the command that restores %s leaves similar keys alone',
   expect(await writeBothWays({ what: 'undelete', prefix: '/', keys: [key] })).toEqual({
     [key]: 'old',
   })
+})
+
+test('a key that has only moved to another lease is not listed', async () => {
+  await cluster.run('put', '/app/k', 'v', '--lease', await cluster.grantLease())
+  const at = String(cluster.revision())
+  await cluster.run('put', '/app/k', 'v', '--lease', await cluster.grantLease())
+  const plan = await cluster.ui.call('plan', { what: 'restore', key: undefined, prefix: '', at })
+  expect(plan).toMatchObject({ items: [], restore: { options: [] } })
+})
+
+test.each([
+  [undefined, { '/app/a': 'v', '/app/b': 'v' }],
+  [new Set(['/app/b']), { '/app/b': 'v' }],
+])('the selection %o offers the leased keys of its deletion', async (choice, selected) => {
+  const lease = await cluster.grantLease()
+  await cluster.run('put', '/app/earlier', 'v', '--lease', lease)
+  await cluster.delete('/app/earlier')
+  for (const key of ['/app/a', '/app/b']) await cluster.put(key, 'v')
+  await cluster.run('put', '/app/leased', 'v', '--lease', lease)
+  await cluster.clear()
+  const { rows } = await cluster.ui.call('deleted', { prefix: '/app/', isRecent: false })
+  const { intent } = restoreSelected('/app/', rows, choice)
+  const { restore, items } = await cluster.ui.call('plan', intent)
+  expect(items.map(({ key }) => key)).toEqual(Object.keys(selected))
+  expect(restore?.options).toEqual([{ kind: 'leased', count: 1, firstKeys: ['/app/leased'] }])
+  expect(await writeBothWays({ ...intent, include: ['leased'] })).toEqual({
+    ...selected,
+    '/app/leased': 'v (leased)',
+  })
+})
+
+test('restores a prefix without a final slash, as its command does', async () => {
+  for (const key of ['svc-a', 'svc-b/c', 'svcs']) await cluster.put(key, 'old')
+  const at = String(cluster.revision())
+  for (const key of ['svc-a', 'svc-b/c', 'svcs']) await cluster.put(key, 'new')
+  const restored = { 'svc-a': 'old', 'svc-b/c': 'old' }
+  const prefix = 'svc-'
+  const restore = { what: 'restore', key: undefined, prefix, at } as const
+  expect(await writeBothWays(restore)).toEqual({ ...restored, svcs: 'new' })
+  const listing = equivalentCommand({ view: 'keys', in: prefix }, { command: '', from: undefined })
+  expect(await cluster.run(...listing.trim().split(' '))).toContain('b/c')
+  await cluster.clear()
+  expect(await writeBothWays({ what: 'undelete', prefix, keys: undefined })).toEqual(restored)
 })
 
 test('restores everything deleted since a row, including keys that are not listed', async () => {

@@ -1,7 +1,11 @@
 // These tests check that the changes in a large directory are reported incrementally, and that the
 // scan stops when the consumer does.
 import { expect, test } from 'vitest'
-import { searchRows, streamChangedRows } from '../../../../../src/cli/ui/model/keys/rows.js'
+import {
+  createTextMatcher,
+  searchRows,
+  streamChangedRows,
+} from '../../../../../src/cli/ui/model/keys/rows.js'
 import { createKeyValue } from '../../../../../src/data/keyspace/key-values.js'
 import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../../src/protocol/etcd/key-value-view.js'
@@ -80,4 +84,19 @@ test('a search that reports no progress still returns 500 matches', async () => 
   const counts: number[] = []
   for await (const { rows } of searchRows(source, query, { now: () => 0 })) counts.push(rows.length)
   expect(counts).toEqual([500])
+})
+
+test.each([
+  ['北京', '{"city":"\\u5317\\u4eac"}', true],
+  ['a&b', '["a\\u0026b"]', true],
+  ['\\u5317', '{"city":"\\u5317"}', true],
+  ['北', 'not JSON: \\u5317', false],
+  ['москва', 'Москва', true],
+  ['москва', '{"city":"\\u041cосква"}', true],
+  ['москва', 'Минск', false],
+  ['a.c', 'abc', false],
+  ['A-(b', 'a-(B', true],
+])('a search for %s in %s finds it: %s', (text, value, isFound) => {
+  const kv = createKeyValue({ key: Buffer.from('/k'), value: Buffer.from(value), lease: 0n })
+  expect(createTextMatcher({ prefix: '', text })(kv)).toBe(isFound)
 })

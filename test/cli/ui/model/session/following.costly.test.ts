@@ -1,6 +1,6 @@
 // These tests check how a session follows its source: a backup that is being written, the history
 // of a cluster together with its backup, and the limit of a search.
-import { mkdir, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, rename, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SearchBatch } from '../../../../../src/cli/ui/model/protocol.js'
@@ -41,6 +41,47 @@ test('a reload shows the new changes of a backup that is being written', async (
   await run('put /growing new')
   await backup.follow(() => Date.now())
   expect(await reload()).toBe('new')
+})
+
+test.each([
+  ['renamed', rename],
+  ['copied', copyFile],
+])('a snapshot over which another is %s is read again by a reload', async (_, replace) => {
+  const folder = testDir()
+  const [file, newer] = [path.join(folder, 'snap.db'), path.join(folder, 'newer.db')]
+  const at = String(await write('put /replaced old'))
+  await run(`snapshot save ${file}`)
+  await run('put /replaced new')
+  await run(`snapshot save ${newer}`)
+  await using ui = await startWebUiServer(['ui', '--from', file])
+  const key = '/replaced'
+  await ui.call('start', {})
+  expect((await ui.call('value', { key, at: undefined }))?.stored).toBe('old')
+  await replace(newer, file)
+  await expect(ui.call('value', { key, at })).rejects.toThrow('reload to reread it')
+  await ui.call('start', {})
+  expect((await ui.call('value', { key, at: undefined }))?.stored).toBe('new')
+})
+
+test('a reload drops the copy that Space has measured', async () => {
+  await using disk = await startEmbedded()
+  await using ui = await startWebUiServer(['ui'], { ETCDCTL_ENDPOINTS: disk.endpoint })
+  const isFromCopy = async () => (await ui.call('space', { prefix: '', at: undefined })).isFromCopy
+  await ui.call('start', {})
+  await ui.call('oldRevisions', {})
+  expect(await isFromCopy()).toBe(true)
+  await ui.call('start', {})
+  expect(await isFromCopy()).toBe(false)
+})
+
+test('the decoded form of JSON shows escapes as characters', async () => {
+  const stored = '{"city":"\\u5317\\u4eac"}'
+  await run(`put /city ${stored}`)
+  await using ui = await startWebUiServer(['ui'], env)
+  expect(await ui.call('value', { key: '/city', at: undefined })).toMatchObject({
+    decoded: '{\n  "city": "北京"\n}\n',
+    stored,
+  })
 })
 
 test('steps stop at each change below a prefix, in the linked backup and in the cluster', async () => {

@@ -111,9 +111,9 @@ test('reports an interrupted watch with the time of its last response, until it 
 })
 
 test.each([
-  [{ state: 'bad', revision: null }, 'unreachable'],
-  [{ state: 'bad', revision: 5 }, 'noQuorum'],
-  [{ state: 'worse', revision: 5 }, undefined],
+  [{ state: 'bad', problem: 'unreachable' }, 'unreachable'],
+  [{ state: 'bad', problem: 'loginRejected' }, 'loginRejected'],
+  [{ state: 'worse', problem: undefined }, undefined],
 ] as const)('with a silent watch, the health %j is the outage %s', async (health, cause) => {
   const { feed, outage } = startFeed()
   feed.recordHealth(health)

@@ -1,10 +1,12 @@
 // These tests check what both UIs get when a login fails, or stops working.
 import { expect, onTestFinished, test } from 'vitest'
+import { startCluster } from '../../../../../src/sdk/test-server/cluster.js'
 import { liveRun } from '../../../../support/cli/live-run.js'
 import { testDir } from '../../../../support/disks/test-dirs.js'
+import { eventually } from '../../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../../support/servers/embedded.js'
-import { createWebUiCaller } from '../../../../support/servers/web-ui-server.js'
-import { commandRunner, setUpRestrictedUser } from '../../live-fixture.js'
+import { createWebUiCaller, startWebUiServer } from '../../../../support/servers/web-ui-server.js'
+import { commandRunner, setUpRestrictedUser, subscribe } from '../../live-fixture.js'
 
 test.each([
   ['the initial context', ['--context', 'prod'], undefined],
@@ -34,4 +36,33 @@ test.each([
   expect((await reload).prefix).toBe('/app/')
   await call('start', {}, source)
   expect(ui.shown().match(/Password/g)).toHaveLength(2)
+})
+
+test('a lost quorum is not taken for silence, although no login is possible', async () => {
+  await using cluster = await startCluster()
+  const { userEnv } = await setUpRestrictedUser(cluster.endpoints.join(','), ['/app/ --prefix'])
+  await using ui = await startWebUiServer(['ui'], userEnv)
+  await ui.call('start', {})
+  const live = subscribe(ui)
+  await live.waitFor(({ outage }) => outage === undefined)
+  expect((await ui.call('cluster', {})).members).toHaveLength(3)
+  for (const member of cluster.members.slice(1)) await member.kill()
+  await live.waitFor(({ outage }) => outage?.cause === 'noQuorum')
+  const { rows } = await ui.call('rows', { prefix: '/app/', after: undefined, at: undefined })
+  expect(rows.map(({ key }) => key)).toEqual(['/app/mode'])
+})
+
+test('after a change of the password, the health says that the login is rejected', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const { userEnv, changePassword } = await setUpRestrictedUser(server.endpoint, ['/app/ --prefix'])
+  await using ui = await startWebUiServer(['ui'], userEnv)
+  await ui.call('start', {})
+  expect((await ui.call('cluster', {})).state).toBe('good')
+  await changePassword()
+  const verdict = await eventually('a poll that fails', async () => {
+    const health = await ui.call('cluster', {})
+    return health.members[0]?.problem && health.verdict
+  })
+  expect(verdict).toBe('login rejected')
+  await subscribe(ui).waitFor(({ outage }) => outage?.cause === 'loginRejected')
 })

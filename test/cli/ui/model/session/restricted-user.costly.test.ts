@@ -3,16 +3,16 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { startEmbedded } from '../../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../../support/servers/real-etcd.js'
 import { startWebUiServer } from '../../../../support/servers/web-ui-server.js'
-import { setUpRestrictedUser, subscribe } from '../../live-fixture.js'
+import { readStream, setUpRestrictedUser, subscribe } from '../../live-fixture.js'
 
 function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDisposable>): void {
   async function startUi(args: readonly string[], grants: readonly string[]) {
     const server = await start()
     onTestFinished(async () => server[Symbol.asyncDispose]())
-    const { asRoot, userEnv } = await setUpRestrictedUser(server.endpoint, grants)
+    const { userEnv, ...root } = await setUpRestrictedUser(server.endpoint, grants)
     const ui = await startWebUiServer(['ui', ...args], userEnv)
     onTestFinished(() => ui[Symbol.asyncDispose]())
-    return { ui, asRoot }
+    return { ui, ...root }
   }
 
   test('starts on the readable paths, whose changes and history are all available', async () => {
@@ -20,7 +20,10 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
     const { ui, asRoot } = await startUi([], grants)
     for (const key of ['/flag', 'svc-a/x', 'svc-a/y', 'svc-b']) await asRoot(`put ${key} 1`)
     const { prefix, readablePaths, rows } = await ui.call('start', { includeRows: true })
-    expect(readablePaths).toEqual(['/app/', '/db/', '/empty/', 'svc-a/', '/flag', 'svc-b'])
+    expect(readablePaths).toEqual([
+      ...['/app/', '/db/', '/empty/', 'svc-'].map((path) => ({ path, isDirectory: true })),
+      { path: '/flag', isDirectory: false },
+    ])
     expect([prefix, rows?.rows.map(({ key }) => key)]).toEqual(['/app/', ['/app/mode']])
     const live = subscribe(ui)
     await live.waitFor(({ outage }) => outage === undefined)
@@ -47,7 +50,58 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
     await live.waitFor(({ rows }) => rows === undefined)
     await asRoot('put /db/host new')
     await live.waitFor(({ rows, outage }) => rows?.[0]?.key === '/db/host' && !outage)
-    expect((await ui.call('start', {})).readablePaths).toEqual(['/app/', '/db/'])
+    const { readablePaths } = await ui.call('start', {})
+    expect(readablePaths?.map(({ path }) => path)).toEqual(['/app/', '/db/'])
+  })
+
+  test('ends the watch of a revoked prefix after a denial, and follows the others', async () => {
+    const { ui, asRoot } = await startUi([], ['/app/ --prefix', '/db/ --prefix'])
+    await ui.call('start', { includeRows: true })
+    const live = subscribe(ui)
+    await live.waitFor(({ outage }) => outage === undefined)
+    await asRoot('role revoke-permission reader /app/ --prefix')
+    await expect(ui.call('counts', { prefixes: ['/app/'], at: undefined })).rejects.toThrow()
+    await live.waitFor(({ rows }) => rows === undefined)
+    await asRoot('put /app/mode secret')
+    await asRoot('put /db/host new')
+    const keys: string[] = []
+    await live.waitFor(({ rows = [] }) => {
+      keys.push(...rows.map(({ key }) => key))
+      return keys.includes('/db/host')
+    })
+    expect(keys).toEqual(['/db/host'])
+  })
+
+  test.each([[[]], [['svc-']]])(
+    'uses a granted prefix without a final slash: ui %j',
+    async (args) => {
+      const { ui, asRoot } = await startUi(args, ['svc- --prefix'])
+      for (const key of ['svc-a/x', 'svc-b', 'svc-gone']) await asRoot(`put ${key} needle`)
+      await asRoot('del svc-gone')
+      const { prefix, rows } = await ui.call('start', { includeRows: true })
+      expect([prefix, rows?.rows.map(({ key }) => key)]).toEqual(['svc-', ['svc-a/x', 'svc-b']])
+      const now = { prefix, at: undefined }
+      const { names } = await ui.call('names', { ...now, after: undefined })
+      expect(names.map(({ path }) => path)).toEqual(['svc-a/', 'svc-b'])
+      expect((await ui.call('levels', now)).names).toEqual(['svc-a/'])
+      expect((await ui.call('space', now)).total.keyCount).toBe(2)
+      const found: string[] = []
+      for await (const batch of readStream(ui, 'find', { ...now, text: 'needle' }))
+        found.push(...batch.rows.map(({ key }) => key))
+      expect(found).toEqual(['svc-a/x', 'svc-b', 'svc-gone'])
+      const key = 'svc-b'
+      expect(await ui.call('locate', { path: key, at: undefined })).toEqual({ prefix, key })
+    },
+  )
+
+  test('reports a changed password as a rejected login', async () => {
+    const { ui, changePassword } = await startUi([], ['/app/ --prefix'])
+    await ui.call('start', {})
+    const live = subscribe(ui)
+    await live.waitFor(({ outage }) => outage === undefined)
+    await changePassword()
+    await expect(ui.call('counts', { prefixes: ['/app/'], at: undefined })).rejects.toThrow()
+    await live.waitFor(({ outage }) => outage?.cause === 'loginRejected')
   })
 
   test('does not take a single key for the directory of that name', async () => {
