@@ -119,3 +119,19 @@ test('table rejects output that is too large', async () => {
     /^too large for a table after \d+ rows: use --write-out=jsonl/,
   )
 })
+
+test.each([
+  [0, 'b\nc\n'],
+  [1, 'b\n'],
+  [3, 'b\nc\n'],
+])('a sort with the limit %i breaks ties, and stops at `sortedMax`', async (limit, expected) => {
+  const list: RowList<Row> = {
+    columns,
+    batches: [[row('d', 2), row('a', 1), row('c', 2), row('b', 2)]],
+    writeSimpleRow: (out, { key }) => out.line(key),
+    order: { columns: [columns[1]], isDescending: true, tieBreakers: [columns[0]] },
+    limit,
+    sortedMax: 2,
+  }
+  expect((await formatRowList(list, 'simple', settings)).join('')).toBe(expected)
+})
