@@ -32,7 +32,14 @@ async function tsctl(line: string, options: RunOptions = {}) {
   return { ...result, lines: `${result.stdout}`.split('\n').filter(Boolean) }
 }
 
-const listKeys = async (flags = '') => (await tsctl(`get /j/ --prefix --columns key${flags}`)).lines
+const printKeys = async (flags: string) =>
+  (await tsctl(`get /j/ --prefix --columns key${flags}`)).lines
+
+async function listKeys(): Promise<string[]> {
+  const keys: string[] = []
+  for await (const { key } of etcd.list('/j/')) keys.push(key)
+  return keys
+}
 
 async function store(values: readonly unknown[]): Promise<void> {
   await etcd.deletePrefix({ from: '' })
@@ -71,7 +78,7 @@ test('deletes what `get` prints among the values with the field, except changed 
         .map(([name, op, text]) => ` --where value.${name}${op}${text}`)
         .join('')
       const all = await listKeys()
-      const selected = (await listKeys(flags)).filter((key) =>
+      const selected = (await printKeys(flags)).filter((key) =>
         conditions.every(([name]) => values[key.slice(3)][name] !== undefined),
       )
       expect((await tsctl(`del /j/ --prefix --dry-run${flags}`)).lines).toEqual(selected)
@@ -118,7 +125,7 @@ test('every column, JSON type and operator deletes what the manual says', async 
     const rows = []
     for (const [index, { f, isLeased }] of drawn.entries()) {
       const row = { key: `/j/${index}`, value: JSON.stringify({ f }), 'value.f': f, version: 1 }
-      await tsctl(`put ${row.key} ${row.value} --lease ${isLeased ? lease : 0}`)
+      await etcd.put(row.key, row.value, isLeased ? { lease } : {})
       const { revision } = server.server.service.store
       const numbers = {
         createRevision: revision,
@@ -269,7 +276,7 @@ test('deletes leased keys, and prints the number in each format', async () => {
 
 test('a terminal asks before many keys are deleted, and gets an undo that works', async () => {
   await store(Array.from({ length: 150 }, (_, index) => `value ${index}`))
-  const before = await listKeys(',value')
+  const before = await printKeys(',value')
   const reply = (stdin: string) =>
     tsctl('del /j/ --prefix --name ??*', { terminal: { columns: 500 }, stdin })
   expect(await reply('n\n')).toMatchObject({ code: 7, stderr: expect.stringContaining('140 keys') })
@@ -277,7 +284,7 @@ test('a terminal asks before many keys are deleted, and gets an undo that works'
   expect([lines, (await listKeys()).length]).toEqual([['140'], 10])
   await tsctl('compaction --keep 0')
   await tsctl(/tsctl (.*rollback.*)\n/.exec(stderr)?.[1] ?? '')
-  expect(await listKeys(',value')).toEqual(before)
+  expect(await printKeys(',value')).toEqual(before)
 })
 
 test('`find --delete` names `del`, and a transaction has no selectors', async () => {
