@@ -13,11 +13,13 @@ const project = realpathSync(process.argv[2] ?? path.join(root, 'tsconfig.script
 const tsc = path.join(root, 'node_modules/typescript/bin/tsc')
 
 // tsc uses four checkers by default. They repeat part of the work, which pays only on four cores.
-const checkers = String(Math.min(4, availableParallelism()))
+const checkers = availableParallelism() >= 4 ? '4' : '1'
 const args = [tsc, '--pretty', 'false', '--checkers', checkers, '-p', project]
 
 const { status, stdout } = spawnSync(process.execPath, args, {
   cwd: path.dirname(project),
+  // tsc is written in Go. Fewer collections save a fifth of its time, for little more memory.
+  env: { ...process.env, GOGC: '400' },
   encoding: 'utf8',
   stdio: ['ignore', 'pipe', 'inherit'],
 })
