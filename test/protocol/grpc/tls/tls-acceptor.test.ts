@@ -22,6 +22,8 @@ test('a stalled handshake is rejected after the timeout', async () => {
   await once(server, 'listening')
   const client = net.connect((server.address() as net.AddressInfo).port, '127.0.0.1')
   client.write(Buffer.of(0x16, 3, 1))
-  await once(client.resume(), 'close')
+  // If the timeout precedes the server's read, the unread bytes turn its close into a reset.
+  client.on('error', () => undefined)
+  await new Promise((resolve) => client.resume().on('close', resolve))
   expect(reasons).toEqual(['i/o timeout'])
 })
