@@ -6,7 +6,7 @@ import { testDir } from '../../../../support/disks/test-dirs.js'
 import { eventually } from '../../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../../support/servers/embedded.js'
 import { createWebUiCaller, startWebUiServer } from '../../../../support/servers/web-ui-server.js'
-import { commandRunner, setUpRestrictedUser, subscribe } from '../../live-fixture.js'
+import { commandRunner, readStream, setUpRestrictedUser, subscribe } from '../../live-fixture.js'
 
 test.each([
   ['the initial context', ['--context', 'prod'], undefined],
@@ -47,7 +47,13 @@ test('a lost quorum is not taken for silence, although no login is possible', as
   await live.waitFor(({ outage }) => outage === undefined)
   expect((await ui.call('cluster', {})).members).toHaveLength(3)
   for (const member of cluster.members.slice(1)) await member.kill()
-  await live.waitFor(({ outage }) => outage?.cause === 'noQuorum')
+  // At first, the remaining member still returns its status to an earlier login.
+  await eventually('a poll without any status', async () => {
+    const { members } = await ui.call('cluster', {})
+    return members.every(({ size }) => size === undefined) || undefined
+  })
+  const { value: update } = await readStream(ui, 'live', {}).next()
+  expect(update?.outage?.cause).toBe('noQuorum')
   const { rows } = await ui.call('rows', { prefix: '/app/', after: undefined, at: undefined })
   expect(rows.map(({ key }) => key)).toEqual(['/app/mode'])
 })
