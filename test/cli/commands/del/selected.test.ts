@@ -1,36 +1,28 @@
 // Tests `del` with --where, --name and --regex.
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import type { RunOptions } from '../../../support/cli/run.js'
-import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-let contexts: ContextsFixture
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
+const contexts = suiteResource(() => {
   const at = `endpoints: [${server.endpoint}]`
-  contexts = await withContexts(
+  return withContexts(
     `current: dev\ncontexts:\n  dev:\n    ${at}\n  safe:\n    ${at}\n    protect: [/j/1]\n`,
   )
 })
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
 
-async function tsctl(line: string, options: RunOptions = {}) {
-  const env = { ETCDCTL_COMMAND_TIMEOUT: '60s', XDG_STATE_HOME: contexts.folder }
-  const result = await contexts.run(line.split(' '), { connection: 'real', env, ...options })
-  return { ...result, lines: `${result.stdout}`.split('\n').filter(Boolean) }
-}
+const tsctl = createTsctl(() => ({
+  env: { ...contexts.env, ETCDCTL_COMMAND_TIMEOUT: '60s', XDG_STATE_HOME: contexts.folder },
+}))
 
 const printKeys = async (flags: string) =>
   (await tsctl(`get /j/ --prefix --columns key${flags}`)).lines
@@ -108,8 +100,29 @@ function isSelected(field: unknown, operator: string, wanted: unknown): boolean 
   return !isEqual && !isUnjudged(field, wanted)
 }
 
+const isWord = (value: unknown) => ['string', 'number'].includes(typeof value)
 const isUnjudged = (field: unknown, excluded: unknown): boolean =>
-  [field].flat().some(isObject) && ['string', 'number'].includes(typeof excluded)
+  [field].flat().some(isObject) && isWord(excluded)
+
+/** Returns whether the fields of all keys make a condition a likely mistake. */
+function isLikelyMistake(fields: readonly unknown[], operator: string, wanted: unknown): boolean {
+  if (fields.some((it) => isSelected(it, '=', wanted))) return false
+  if (operator === '!=') {
+    // The text may be a list, or a value within the syntax of another language.
+    if (textOf(wanted).includes(',')) return true
+    const members = isObject(wanted) ? Object.values(wanted) : []
+    if (members.some((member) => fields.some((it) => isSelected(it, '=', member)))) return true
+  }
+  const compared = fields.filter(
+    (it) => it != null && !(operator === '!=' && isUnjudged(it, wanted)),
+  )
+  const hasOnlyObjects = compared.length > 0 && compared.every(isObject)
+  const isInsideJson = (it: unknown) => textOf(it).includes(JSON.stringify(wanted))
+  return (
+    (isWord(wanted) && hasOnlyObjects) ||
+    (typeof wanted === 'string' && compared.some(isInsideJson))
+  )
+}
 
 test('every column, JSON type and operator deletes what the manual says', async () => {
   const lease = (await tsctl('lease grant 6000 --columns id')).lines[0]
@@ -142,15 +155,11 @@ test('every column, JSON type and operator deletes what the manual says', async 
     // The TTL falls while the test runs, so no condition names it.
     const wanted = !isOwn ? other : column === 'ttl' ? 0 : (rows[0][column] ?? null)
     const condition = `${column}${operator}${textOf(wanted)}`
-    const { code, stderr } = await tsctl(`del /j/ --prefix --where ${condition}`)
+    const { code } = await tsctl(`del /j/ --prefix --where ${condition}`)
     const isImpossible =
       operator === '!=' && !isOwn && wanted !== 7 && [...counts, 'lease'].includes(column)
-    const hasEqualRow = rows.some((row) => isSelected(row[column], '=', wanted))
-    // Quotes and brackets in a text can be mistyped syntax, which a refusal then says.
-    const isRefused =
-      isImpossible ||
-      (operator === '!=' && textOf(wanted).includes(',') && !hasEqualRow) ||
-      (/["[{]/.test(textOf(wanted)) && /also selects|no row has the text/.test(stderr))
+    const fields = rows.map((row) => row[column])
+    const isRefused = isImpossible || isLikelyMistake(fields, operator, wanted)
     const kept = rows.filter((row) => isRefused || !isSelected(row[column], operator, wanted))
     const hasUnjudged = operator === '!=' && rows.some((row) => isUnjudged(row[column], wanted))
     expect([code, await listKeys()], condition).toEqual([
@@ -164,11 +173,17 @@ test('every column, JSON type and operator deletes what the manual says', async 
       const property = fc.asyncProperty(keys, json, fc.boolean(), (...it) =>
         check(column, operator, ...it),
       )
-      const examples = (column === 'value.f' ? jsonValues : []).map((other) => [
-        jsonValues.map((f) => ({ f })),
-        other,
-        false,
-      ])
+      const examples = [
+        ...(column === 'value.f' ? jsonValues : []).map((other) => [
+          jsonValues.map((f) => ({ f })),
+          other,
+          false,
+        ]),
+        // Few drawn cases have a key that shows a mistake, and no key with the exact text.
+        [[{ f: 'done' }, { f: 7 }], { a: 'done' }, false],
+        [[{ f: { a: 'done' } }, { f: 7 }], 'done', false],
+        [[{ f: {} }], 7, false],
+      ]
       await fc.assert(property, {
         examples,
         numRuns: examples.length + repetitions({ always: 6, all: 200 }),
@@ -270,7 +285,7 @@ test('deletes leased keys, and prints the number in each format', async () => {
   await tsctl('put /j/leased 1 --ttl 6000')
   const { stdout, stderr } = await tsctl('del /j/ --prefix --where lease!=0 -w json')
   const header = { revision: expect.any(Number) }
-  expect([JSON.parse(`${stdout}`), stderr]).toMatchObject([{ header, deleted: 1 }, ''])
+  expect([JSON.parse(stdout), stderr]).toMatchObject([{ header, deleted: 1 }, ''])
   expect((await tsctl('del /j/ --prefix --where key=/j/0 --columns deleted')).lines).toEqual(['1'])
 })
 
