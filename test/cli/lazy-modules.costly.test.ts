@@ -7,12 +7,13 @@ import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { deflatedFrame, frame, sized } from '../data/kubernetes/compressed.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { encryptValue } from '../support/values/kubernetes-encryption.js'
 
 /** Returns standard output followed by standard error. */
@@ -27,16 +28,8 @@ function runBuilt(endpoint: string, args: string[], env: Record<string, string> 
 
 describe('the built program', () => {
   const folder = suiteDir()
-  let server: EmbeddedServer
-  let etcd: Etcd
-  beforeAll(async () => {
-    server = await startEmbedded({ storage: 'memory' })
-    etcd = new Etcd(server.endpoint)
-  })
-  afterAll(async () => {
-    await etcd.close()
-    await server[Symbol.asyncDispose]()
-  })
+  const server = suiteServer()
+  const etcd = suiteResource(() => new Etcd(server.endpoint))
 
   test('diagnoses an endpoint that speaks only HTTP/1.1', async () => {
     const web = createServer((_request, response) => response.end()).listen(0, '127.0.0.1')

@@ -5,15 +5,16 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { testDir } from '../support/disks/test-dirs.js'
 import { binary, nodeScript, programArgv, programCommand } from '../support/programs/program.js'
 import { needsBash } from '../support/programs/system-programs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { needsLinux } from '../support/runner/skipping.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
 import { withMember } from '../support/servers/cluster.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const root = path.join(import.meta.dirname, '../..')
 const [program = '', ...programArgs] = programArgv()
@@ -144,11 +145,7 @@ test('the build escapes the same CSV cells as the source, including non-ASCII on
 })
 
 describeWithEtcd('against a real etcd', () => {
-  let etcd: RealEtcd
-  beforeAll(async () => {
-    etcd = await startRealEtcd()
-  })
-  afterAll(() => etcd[Symbol.asyncDispose]())
+  const etcd = suiteResource(() => startRealEtcd())
 
   test('round-trips binary keys and values', needsBash, async () => {
     const script = "tsctl put $'\\xff\\n\\x80k' $'v\\xc3'; tsctl get $'\\xff\\n\\x80k'"

@@ -6,6 +6,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
 import { type RunOptions, run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
@@ -95,22 +96,22 @@ const outputs: [string, RunOptions][] = [
 describe.each(outputs)('%s', (_name, output) => {
   const dir = suiteDir()
   let cluster: RunningCluster
-  const tsctl = (...args: string[]) => {
-    const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir, ...output.env }
-    return run(args, { ...output, connection: 'real', env })
-  }
+  const tsctl = createTsctl({
+    ...output,
+    env: { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir, ...output.env },
+  })
   beforeAll(async () => {
     await writeFile(path.join(dir, 'config.json'), '{"port": 80, "features": {}}')
     cluster = await startCluster()
-    await tsctl('context', 'set', 'dev', '--endpoints', cluster.members[0]?.endpoint ?? '')
-    await tsctl('context', 'use', 'dev')
-    await tsctl('put', '/app/name', 'shop') // This is revision 2.
+    await tsctl('context set dev --endpoints', cluster.members[0]?.endpoint ?? '')
+    await tsctl('context use dev')
+    await tsctl('put /app/name shop') // This is revision 2.
     for (const [location, type, fields] of kubernetesObjects) {
       const [, namespace, name = ''] = location.split('/')
       const metadata = { namespace, managedFields, ...fields }
       await tsctl('put', `/registry/${location}`, `${jsonObject(type, name, { metadata })}`)
     }
-    await tsctl('del', '/registry/configmaps/old/settings')
+    await tsctl('del /registry/configmaps/old/settings')
   })
   afterAll(() => cluster[Symbol.asyncDispose]())
 
@@ -124,7 +125,7 @@ describe.each(outputs)('%s', (_name, output) => {
         .replace(/^NODE$/, process.execPath)
         .replace(/^KUBERNETES$/, kubernetesSnapshot),
     )
-    const { code, stderr } = await tsctl(...args)
+    const { code, stderr } = await tsctl(args)
     expect({ code, notices: noticesIn(stderr) }).toEqual({ code: 0, notices: '' })
   })
 })

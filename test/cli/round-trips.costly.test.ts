@@ -6,21 +6,21 @@ import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
-import { liveTsctl } from '../support/cli/live-tsctl.js'
 import { longTimeoutEnv, type RunOptions, run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 
 let server: EmbeddedServer
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl(() => ({ server }))
 beforeAll(async () => {
   // The server enforces the short deadlines of probes too.
   const clock = { ...systemClock, after: frozenClock.after }
   server = await startEmbedded({ storage: 'memory', clock })
   for (const value of ['old', 'new']) {
-    await tsctl('put', '/app', value)
-    await tsctl('put', '/app/a', value)
+    await tsctl('put /app', value)
+    await tsctl('put /app/a', value)
   }
 })
 afterAll(() => server?.[Symbol.asyncDispose]())
@@ -118,14 +118,14 @@ test('doctor probes the port without waiting for the status', async () => {
 })
 
 test('requests that were served at different revisions are repeated at one', async () => {
-  await tsctl('put', '/busy/0', 'v')
+  await tsctl('put /busy/0 v')
   let previous: Promise<unknown> = Promise.resolve()
   let putCount = 0
   const { stdout } = await runThrough(['export', '/busy'], (channel) => ({
     stream: (path, options) => channel.stream(path, options),
     unary(...call) {
       const response = previous.then(() => channel.unary(...call))
-      previous = response.then(() => tsctl('put', `/busy/${++putCount}`, 'v'))
+      previous = response.then(() => tsctl.summary('put', `/busy/${++putCount}`, 'v'))
       return response
     },
   }))
@@ -139,10 +139,7 @@ test('requests that were served at different revisions are repeated at one', asy
 })
 
 test.each(['export /app', 'diff /app'])('%s fails once if all requests fail', async (command) => {
-  const { code, stdout, stderr } = await run([...command.split(' '), '--from=9999'], {
-    connection: 'real',
-    env: { ETCDCTL_ENDPOINTS: server.endpoint },
-  })
-  expect({ code, stdout: String(stdout) }).toEqual({ code: 1, stdout: '' })
+  const { code, stdout, stderr } = await tsctl(command, '--from=9999')
+  expect({ code, stdout }).toEqual({ code: 1, stdout: '' })
   expect(stderr).toMatch(/^Error: .*9999.*\n$/)
 })

@@ -5,15 +5,9 @@ import * as grpc from '@grpc/grpc-js'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded()
-})
-afterAll(async () => {
-  await server?.[Symbol.asyncDispose]()
-})
+const server = suiteServer({ storage: 'disk' })
 
 describe('etcd3', () => {
   let client: Etcd3

@@ -13,8 +13,8 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import { resolveServerConfig } from '../../src/server/config.js'
 import { startServer } from '../../src/server/server.js'
 import { liveRun } from '../support/cli/live-run.js'
-import { liveTsctl } from '../support/cli/live-tsctl.js'
 import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
 import { canMountSmallDisk, mountSmallDisk } from '../support/disks/small-disk.js'
 import { testDir } from '../support/disks/test-dirs.js'
@@ -209,7 +209,7 @@ describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmall
     await put(full, 'k', 'before')
     await fillUntilNoticed(fixture)
     await put(second, 'k', 'after')
-    const tsctl = liveTsctl(() => full)
+    const tsctl = createTsctl({ server: full })
     const watchOnce = () =>
       withMember(full, async (connection) => {
         for await (const response of connection.watch({ key: Buffer.from('k') })) return response
@@ -217,16 +217,16 @@ describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmall
       })
     expect(await watchOnce()).toMatchObject({ cancel_reason: 'etcdserver: no leader' })
     const file = path.join(testDir(), 'old.db')
-    expect(await tsctl('snapshot', 'save', file)).toMatch(/^7 .*has no leader$/s)
-    expect(await tsctl('get', 'k', '--from', file, '--raw')).toBe('0 | before')
-    expect(await tsctl('put', 'k', 'refused')).toMatch(/^1 .*no space left on the disk/)
-    expect(await tsctl('status', '--columns=name,health')).toMatch(/^1 .*m1\tdisk full/s)
+    expect(await tsctl.summary('snapshot save', file)).toMatch(/^7 .*has no leader$/s)
+    expect(await tsctl.summary('get k --from', file, '--raw')).toBe('0 | before')
+    expect(await tsctl.summary('put k refused')).toMatch(/^1 .*no space left on the disk/)
+    expect(await tsctl.summary('status --columns=name,health')).toMatch(/^1 .*m1\tdisk full/s)
 
     await fixture.free()
     await eventually('the member accepts writes again', () => put(full, 'other', 'v'))
     expect(await watchOnce()).toMatchObject({ created: true, canceled: false })
-    expect(await tsctl('snapshot', 'save', file)).toMatch(/^0/)
-    expect(await tsctl('get', 'k', '--from', file, '--raw')).toBe('0 | after')
+    expect(await tsctl.summary('snapshot save', file)).toMatch(/^0/)
+    expect(await tsctl.summary('get k --from', file, '--raw')).toBe('0 | after')
   })
 
   test('the leader is replaced and no acknowledged write is lost', options, async () => {

@@ -44,7 +44,7 @@ async function openSide(server: AsyncDisposable & { readonly endpoint: string })
   const names = { SELF: `http://${server.endpoint}`, OTHER: `http://${other.endpoint}`, DIR: dir }
   const env = { VISUAL: 'sed -i.old s/3/edited/', PATH: process.env.PATH ?? '' }
 
-  async function tsctl({ line, stdin = '', until, savesAs }: Omit<Case, 'outcome'>) {
+  async function runCase({ line, stdin = '', until, savesAs }: Omit<Case, 'outcome'>) {
     const flag = line.includes('--endpoints') ? '' : '--endpoints SELF '
     const argv = `${flag}${line}`
       .split(' ')
@@ -82,7 +82,7 @@ async function openSide(server: AsyncDisposable & { readonly endpoint: string })
     await Promise.all([server, other].map((it) => it[Symbol.asyncDispose]()))
     await removeDir()
   }
-  return { tsctl, readKeys, close, connection: connections[0] }
+  return { runCase, readKeys, close, connection: connections[0] }
 }
 
 describeWithKine('on kine', () => {
@@ -95,9 +95,10 @@ describeWithKine('on kine', () => {
     kine = await openSide(await startKine())
     etcd = await openSide(await startEmbedded({ storage: 'memory' }))
     await etcd.connection?.lease.leaseGrant({ ID: '3600', TTL: '3600' })
-    await etcd.tsctl({ line: 'put /registry/health {"health":"true"}' })
+    await etcd.runCase({ line: 'put /registry/health {"health":"true"}' })
     for (const line of setUpLines) {
-      for (const side of [kine, etcd]) expect(await side.tsctl({ line })).toMatchObject({ code: 0 })
+      for (const side of [kine, etcd])
+        expect(await side.runCase({ line })).toMatchObject({ code: 0 })
     }
     hasKeyRanges = await kine.connection?.abilities.has('keyRanges')
   })
@@ -106,7 +107,7 @@ describeWithKine('on kine', () => {
   test.for(cases)('$outcome: $line', async (it) => {
     const mayBeRefused = it.outcome === 'refused' || !hasKeyRanges
     const before = mayBeRefused ? await kine.readKeys() : undefined
-    const actual = await kine.tsctl(it)
+    const actual = await kine.runCase(it)
     if (it.outcome === 'refused' || (!hasKeyRanges && actual.stderr.includes('upgrade kine'))) {
       expect(actual.stderr).toMatch(/the server at \S+ is kine, which does not support .+; .+/)
       expect(actual.stderr).not.toMatch(/may have been applied|retrying/)
@@ -114,7 +115,7 @@ describeWithKine('on kine', () => {
       expect(await kine.readKeys()).toEqual(before)
       return
     }
-    const expected = await etcd.tsctl(it)
+    const expected = await etcd.runCase(it)
     expect([actual.code, expected.code], actual.stderr).toEqual([it.code ?? 0, it.code ?? 0])
     if (it.outcome === 'same') expect(actual).toEqual(expected)
     expect((await kine.readKeys()).lines).toEqual((await etcd.readKeys()).lines)

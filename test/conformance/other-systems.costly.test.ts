@@ -4,7 +4,8 @@ import { chmod, readdir, stat, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import type { Files } from '../../src/platform/files/files.js'
 import { acquireLock, currentProcessOwner } from '../../src/storage/dir-lock.js'
-import { lastLine, type RunOptions, run } from '../support/cli/run.js'
+import { lastLine, type RunOptions } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { temporaryDir } from '../support/disks/temporary-dir.js'
 import {
   createMacOsFiles,
@@ -17,9 +18,8 @@ import { startEmbedded } from '../support/servers/embedded.js'
 async function startWithKey(files: Files) {
   const server = await startEmbedded({ files })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-  const tsctl = (args: readonly string[], options?: RunOptions) =>
-    run(args, { env, files, connection: 'real', ...options })
-  await tsctl(['put', 'k', 'v'])
+  const tsctl = createTsctl({ env, files })
+  await tsctl('put k v')
   return { server, tsctl, defragArgs: ['defrag', '--data-dir', server.dataDir] }
 }
 
@@ -37,7 +37,7 @@ test('on Windows, no command replaces an open file or warns about directory mode
   await expectSuccess(...started.defragArgs)
   await chmod(server.dataDir, 0o777)
   await server.restart()
-  expect(`${(await started.tsctl(['get', 'k'])).stdout}`).toBe('k\nv\n')
+  expect((await started.tsctl(['get', 'k'])).stdout).toBe('k\nv\n')
   expect(server.log.join('')).not.toContain('accessible to other users')
 })
 

@@ -9,41 +9,33 @@ import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { run } from '../support/cli/run.js'
 import { connected } from '../support/clients/connecting.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import {
-  describeWithEtcd,
-  type RealEtcd,
-  startGrpcProxy,
-  startRealEtcd,
-} from '../support/servers/real-etcd.js'
+import { describeWithEtcd, startGrpcProxy, startRealEtcd } from '../support/servers/real-etcd.js'
 
 ignoreStalls()
 
 describeWithEtcd('behind etcd grpc-proxy', () => {
-  let etcd: RealEtcd
+  const etcd = suiteResource(() => startRealEtcd())
   let proxy: Awaited<ReturnType<typeof startGrpcProxy>>
   beforeAll(async () => {
-    etcd = await startRealEtcd()
     for (const [key, value] of Object.entries({ '/a/x': '1', '/a/y': '2', last: 'z' })) {
       await etcd.etcdctl(['put', key, value])
     }
     proxy = await startGrpcProxy(etcd.endpoint)
   })
-  afterAll(async () => {
-    await proxy?.[Symbol.asyncDispose]()
-    await etcd?.[Symbol.asyncDispose]()
-  })
+  afterAll(() => proxy?.[Symbol.asyncDispose]())
 
-  const tsctl = async (line: string, endpoint = proxy.endpoint) => {
+  const runAt = async (line: string, endpoint = proxy.endpoint) => {
     const args = [...line.split(' '), `--endpoints=${endpoint}`]
     const { code, stdout, stderr } = await run(args, { connection: 'real' })
     return { code, stdout: `${stdout}`.replaceAll(endpoint, 'HERE'), stderr }
   }
 
   async function expectSameAsDirect(line: string): Promise<void> {
-    const direct = await tsctl(line, etcd.endpoint)
+    const direct = await runAt(line, etcd.endpoint)
     expect(direct, line).toMatchObject({ code: 0, stderr: '' })
-    expect(await tsctl(line), line).toEqual(direct)
+    expect(await runAt(line), line).toEqual(direct)
   }
 
   test('read commands print the same as against etcd directly', async () => {
@@ -55,12 +47,12 @@ describeWithEtcd('behind etcd grpc-proxy', () => {
   })
 
   test('doctor and status report healthy although the proxy does not list members', async () => {
-    const { code, stdout } = await tsctl('doctor')
+    const { code, stdout } = await runAt('doctor')
     expect([code, stdout]).toEqual([
       0,
       expect.stringMatching(/^ok +quorum .*grpc-proxy hides the members.*$/m),
     ])
-    const status = await tsctl('status')
+    const status = await runAt('status')
     expect(status).toMatchObject({ code: 0, stderr: '' })
     expect(status.stdout).toMatch(/ - +healthy .*\n1 of 1 endpoints healthy .*\n$/)
   })

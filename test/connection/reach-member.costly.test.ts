@@ -1,36 +1,33 @@
 // Tests `reachMember`, and the commands that address members, through a tunnel, a TCP balancer and
 // an HTTP/2 proxy.
 import http2 from 'node:http2'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { connect } from '../../src/connection/connect.js'
 import { type MemberTarget, reachMember } from '../../src/connection/reach-member.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { type Clock, systemClock } from '../../src/platform/time/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { listen, startTcpBalancer } from '../support/network/balancers.js'
 import { freePorts } from '../support/network/free-ports.js'
-import {
-  eventually,
-  type ProcessCluster,
-  waitForLeader,
-  withMember,
-} from '../support/servers/cluster.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { eventually, waitForLeader, withMember } from '../support/servers/cluster.js'
 import { createEmbeddedCluster } from '../support/servers/embedded-cluster.js'
 
 ignoreStalls()
 
-let cluster: ProcessCluster
+const cluster = suiteResource(() =>
+  createEmbeddedCluster({
+    programs: ['tsctl', 'tsctl', 'tsctl'],
+    flags: ['--heartbeat-interval=20', '--election-timeout=200'],
+  }),
+)
 /** The members in the order of `cluster.endpoints`. Nothing listens at their advertised URLs. */
 let members: Member[]
 
 beforeAll(async () => {
-  cluster = await createEmbeddedCluster({
-    programs: ['tsctl', 'tsctl', 'tsctl'],
-    flags: ['--heartbeat-interval=20', '--election-timeout=200'],
-  })
   const ports = await freePorts(3)
   const initial = `--initial-cluster=${cluster.initialCluster()}`
   await Promise.all(
@@ -45,7 +42,6 @@ beforeAll(async () => {
     return isPublished ? list.members.sort((a, b) => a.name.localeCompare(b.name)) : undefined
   })
 })
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 const endpointOf = (at: number): string => cluster.endpoints[at % 3] ?? ''
 const idOf = (at: number): string => members[at]?.ID ?? ''
@@ -161,23 +157,19 @@ describe('reachMember', () => {
   })
 })
 
-async function tsctl(endpoint: string, command: string, clock: Clock = systemClock) {
-  const argv = [`--endpoints=${endpoint}`, ...command.split(' ')]
-  const { code, stdout, stderr } = await run(argv, { connection: 'real', clock })
-  return { code, stdout: `${stdout}`, stderr }
-}
+const tsctl = createTsctl()
 
 const status = 'status --timeout=60s -w csv --columns health'
 
 describe('through a tunnel to one member', () => {
   test('status and doctor do not take the others for down', async () => {
-    const { code, stdout, stderr } = await tsctl(endpointOf(0), status)
+    const { code, stdout, stderr } = await tsctl(status, { server: endpointOf(0) })
     expect([code, stdout.match(/healthy|not checked|no answer/g)]).toEqual([
       1,
       ['healthy', 'not checked', 'not checked'],
     ])
     expect(stderr).toContain('ssh -D 1080')
-    const doctor = await tsctl(endpointOf(0), 'doctor')
+    const doctor = await tsctl('doctor', { server: endpointOf(0) })
     expect(doctor.stdout + doctor.stderr).toMatch(/^warning .*m2 was not checked: .*--proxy-url/m)
     expect(doctor.stdout + doctor.stderr).not.toMatch(/member replace|restart/)
   })
@@ -185,14 +177,16 @@ describe('through a tunnel to one member', () => {
   test('a timeout is not blamed on a lost quorum', async () => {
     // Only the command may time out, and not the short probes that explain its error.
     const line = 'get k --limit=1 --command-timeout=0s'
-    const { stderr } = await tsctl(endpointOf(0), line, frozenClock)
+    const { stderr } = await tsctl(line, { server: endpointOf(0), clock: frozenClock })
     expect(stderr).toContain('the cluster is reachable, but did not respond in time')
     expect(stderr).toContain('context deadline exceeded')
     expect(stderr).not.toContain('quorum')
   })
 
   test.each(['', ' --skip-unreachable'])('defrag --cluster%s names the route', async (flag) => {
-    const { code, stdout, stderr } = await tsctl(endpointOf(0), `defrag --cluster${flag}`)
+    const { code, stdout, stderr } = await tsctl(`defrag --cluster${flag}`, {
+      server: endpointOf(0),
+    })
     expect([code, stdout.match(/\[.*\]/g)]).toEqual([1, [`[${endpointOf(0)}]`]])
     expect(stderr.match(/^Failed .*not reachable from here.*--proxy-url/gm)).toHaveLength(2)
   })
@@ -200,15 +194,15 @@ describe('through a tunnel to one member', () => {
 
 test('finds every member behind a TCP balancer', async () => {
   const { endpoint } = await startBalancer()
-  expect((await tsctl(endpoint, status)).code).toBe(0)
-  const { stdout } = await tsctl(endpoint, 'endpoint status --cluster -w fields')
+  expect((await tsctl(status, { server: endpoint })).code).toBe(0)
+  const { stdout } = await tsctl('endpoint status --cluster -w fields', { server: endpoint })
   const ids = [...stdout.matchAll(/"MemberID" : (\d+)/g)].map(([, id]) => id)
   expect(ids.sort()).toEqual(members.map(({ ID }) => ID).sort())
 })
 
 test('doctor names each member behind a TCP balancer, and what it cannot measure', async () => {
   const { endpoint } = await startBalancer()
-  const { stdout } = await tsctl(endpoint, 'doctor --all --timeout=60s')
+  const { stdout } = await tsctl('doctor --all --timeout=60s', { server: endpoint })
   const named = stdout.match(/(?<=^ok +quota .*member )m\d/gm)
   expect(named?.sort()).toEqual(members.map(({ name }) => name))
   expect(stdout.match(/ clock .* is behind a load balancer$/gm)).toHaveLength(2)
@@ -218,10 +212,10 @@ test('doctor names each member behind a TCP balancer, and what it cannot measure
 describe('through an HTTP/2 proxy', () => {
   test('defrag --rolling uses the advertised URLs, and refuses without them', async () => {
     const { endpoint, methods } = await startProxy()
-    const refused = await tsctl(endpoint, 'defrag --cluster --rolling')
+    const refused = await tsctl('defrag --cluster --rolling', { server: endpoint })
     expect(refused.stderr).toMatch(/was not checked: .* is a proxy that chooses a member/)
     await openAdvertisedUrls()
-    expect((await tsctl(endpoint, 'defrag --cluster --rolling')).code).toBe(0)
+    expect((await tsctl('defrag --cluster --rolling', { server: endpoint })).code).toBe(0)
     expect(methods).not.toContain('Defragment')
   })
 
@@ -230,7 +224,7 @@ describe('through an HTTP/2 proxy', () => {
     await openAdvertisedUrls()
     const leader = await waitForLeader(cluster.members)
     const successor = cluster.members.find((it) => it !== leader)
-    expect((await tsctl(endpoint, `move-leader ${successor?.name}`)).code).toBe(0)
+    expect((await tsctl(`move-leader ${successor?.name}`, { server: endpoint })).code).toBe(0)
     expect(await waitForLeader(cluster.members)).toBe(successor)
   })
 })

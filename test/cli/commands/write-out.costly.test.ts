@@ -3,11 +3,11 @@
 // exception. test/conformance and test/cli/output check the formats of etcdctl's commands.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import { type FormatName, formatNames } from '../../../src/cli/output/format-traits.js'
 import { startSyntheticBackup } from '../../support/backups/synthetic-backup.js'
-import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import {
   expectLineForEach,
   listCommandNames,
@@ -15,7 +15,7 @@ import {
 } from '../../support/command-names.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
 const rows = formatNames.filter((name) => name !== 'fields' && name !== 'protobuf')
 
@@ -67,22 +67,16 @@ const commandsWithoutData = [
   ...['server', 'run'], // These reject all global flags.
 ]
 
-let server: EmbeddedServer
+const server = suiteServer()
 const folder = suiteDir()
 
-async function tsctl(line: string, env: Record<string, string> = {}) {
-  const args = line
-    .split(' ')
-    .map((arg) => arg.replace('URL', `http://${server.endpoint}`).replace('DIR', folder))
-  const { code, stdout, stderr, dialled } = await run(args, {
-    connection: 'real',
-    env: { ETCDCTL_ENDPOINTS: server.endpoint, XDG_CONFIG_HOME: folder, ...env },
-  })
-  return { code, stdout: `${stdout}`, stderr, dialled }
-}
+const tsctl = createTsctl(() => ({
+  server,
+  env: { XDG_CONFIG_HOME: folder },
+  placeholders: { URL: `http://${server.endpoint}`, DIR: folder },
+}))
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   mkdirSync(path.join(folder, 'backup'))
   await tsctl('put /app/a 1')
   const backup = await startSyntheticBackup(path.join(folder, 'backup'), server.endpoint)
@@ -97,7 +91,6 @@ beforeAll(async () => {
   writeFileSync(path.join(folder, 'same.json'), '{"/app/a":"2"}')
   writeFileSync(path.join(folder, 'access.yaml'), 'roles:\n  reader: []\n')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 test('every command that etcdctl lacks is tested below or listed as an exception', async () => {
   expectLineForEach(await listOwnCommandNames(), {
@@ -161,7 +154,10 @@ test.each(['export /app', 'backup verify DIR/backup'])(
   async (line) => {
     const { stdout } = await tsctl(line)
     for (const format of ['yaml', 'table', 'protobuf'])
-      expect(await tsctl(line, { ETCDCTL_WRITE_OUT: format })).toMatchObject({ code: 0, stdout })
+      expect(await tsctl(line, { env: { ETCDCTL_WRITE_OUT: format } })).toMatchObject({
+        code: 0,
+        stdout,
+      })
   },
 )
 

@@ -5,46 +5,40 @@ import { once } from 'node:events'
 import fs from 'node:fs'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { startTestAgent } from '../../support/backups/test-agent.js'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
 import { longTimeoutEnv } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { open } from '../../support/clients/connecting.js'
 import { canMountSmallDisk, mountSmallDisk } from '../../support/disks/small-disk.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { binary, programArgv } from '../../support/programs/program.js'
 import { needsLinux, needsRoot, skipWhen } from '../../support/runner/skipping.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 import { type Inputs, type Writer, writers } from './writers.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 /** The server of the commands that change keys, so that the other one still matches its backup. */
-let changedServer: EmbeddedServer
+const changedServer = suiteServer()
 const root = suiteDir()
 let inputs: Inputs
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  changedServer = await startEmbedded({ storage: 'memory' })
   inputs = { snapshot: path.join(root, 'source.db'), backup: path.join(root, 'backup') }
-  const tsctl = liveTsctl(() => server)
+  const tsctl = createTsctl({ server })
   const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a', namespace: 'shop' } }
-  await tsctl('put', 'app/port', '8080')
-  await tsctl('put', 'app/db/host', 'h')
-  await tsctl('put', '/registry/configmaps/shop/a', JSON.stringify(object))
-  await tsctl('snapshot', 'save', inputs.snapshot)
+  await tsctl('put app/port 8080')
+  await tsctl('put app/db/host h')
+  await tsctl('put /registry/configmaps/shop/a', JSON.stringify(object))
+  await tsctl('snapshot save', inputs.snapshot)
   fs.mkdirSync(inputs.backup)
   const connection = await open(server.endpoint)
   const agent = startTestAgent(createFolderStore(inputs.backup, systemFiles), connection)
   await agent.waitForLog('took a snapshot')
   await agent.stop()
   await connection.close()
-})
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await changedServer[Symbol.asyncDispose]()
 })
 
 /** Describes each entry below `dir` by its type and content, without following links. */
@@ -72,7 +66,7 @@ function createCell(writer: Writer, { diskBytes }: { diskBytes?: number } = {}) 
 
   async function start(hold?: string, args = writer.args(target, inputs)) {
     for (const key of writer.isUndoable ? ['app/a', 'app/b'] : [])
-      await liveTsctl(() => changedServer)('put', key, '1')
+      await createTsctl({ server: changedServer })('put', key, '1')
     const [program = '', ...programArgs] = programArgv()
     const preload = ['--import', new URL('hold.mjs', import.meta.url).href]
     const env = {

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { rename } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { needsFlock } from '../../support/disks/kernel-locks.js'
 import { isScheduledTier, repetitions } from '../../support/runner/repetitions.js'
 import { needsLinux } from '../../support/runner/skipping.js'
@@ -33,16 +33,16 @@ test('a lost leader is replaced, and a lost follower is in no quorum', needsLinu
   await loseDirectory(oldLeader)
   const others = cluster.members.filter((member) => member !== oldLeader)
   const leader = await waitForLeader(others)
-  const tsctl = liveTsctl(() => ({ endpoint: `${oldLeader.endpoint},${leader.endpoint}` }))
-  expect(await tsctl('put', 'key', 'value')).toMatch(/^0 \| OK/)
-  expect(await tsctl('get', 'key')).toContain('value')
+  const tsctl = createTsctl({ server: `${oldLeader.endpoint},${leader.endpoint}` })
+  expect(await tsctl.summary('put key value')).toMatch(/^0 \| OK/)
+  expect(await tsctl.summary('get key')).toContain('value')
 
   for (const follower of others.filter((member) => member !== leader)) {
     await loseDirectory(follower)
     const save = ['snapshot', 'save', `${follower.dataDir}.db`, '--consistency=s']
-    expect(await liveTsctl(() => follower)(...save)).toMatch(/^0/)
+    expect(await createTsctl({ server: follower }).summary(...save)).toMatch(/^0/)
   }
-  expect(await tsctl('put', 'key', 'other', '--command-timeout=300ms')).not.toMatch(/^0/)
+  expect(await tsctl.summary('put key other --command-timeout=300ms')).not.toMatch(/^0/)
 })
 
 test('load, snapshots, defragmentation and copies stop no member', needsFlock, async () => {
@@ -51,7 +51,7 @@ test('load, snapshots, defragmentation and copies stop no member', needsFlock, a
   const { members } = cluster
   const writer = await waitForLeader(members)
   const lagging = members.find((member) => member !== writer) ?? expect.unreachable()
-  const tsctl = liveTsctl(() => writer)
+  const tsctl = createTsctl({ server: writer })
   // In the scheduled tier, a round fills a WAL segment.
   const value = Buffer.alloc(repetitions({ always: 100, all: 1_000_000 }), 1)
   async function load(): Promise<void> {

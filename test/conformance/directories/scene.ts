@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { findProgram } from '../../support/programs/find-program.js'
 import { nodeScript } from '../../support/programs/program.js'
@@ -100,7 +100,7 @@ export class Scene {
       'the start',
       async () => started.hasEnded() || (await isHealthy()) || undefined,
     )
-    return { ...started, endpoint, isHealthy, tsctl: liveTsctl(() => ({ endpoint })) }
+    return { ...started, endpoint, isHealthy, tsctl: createTsctl({ server: endpoint }).summary }
   }
 
   /** Starts a server, which must acknowledge a write. */

@@ -1,5 +1,5 @@
 // Tests how commands wait for their login, and what they do with a token that they cannot renew.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../src/connection/connect.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
@@ -7,19 +7,17 @@ import { startServer } from '../../../src/sdk/test-server/library.js'
 import { liveRun } from '../../support/cli/live-run.js'
 import { withContexts } from '../../support/cli/with-contexts.js'
 import { connected } from '../../support/clients/connecting.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 
-let server: Awaited<ReturnType<typeof startServer>>
+const server = suiteResource(() => startServer({ auth: { rootPassword: 'pw' } }))
 const tokens = { reader: '', expired: 'expired.1' }
 
 beforeAll(async () => {
-  server = await startServer({ auth: { rootPassword: 'pw' } })
   await using root = await connected(server.endpoint, { user: { name: 'root', password: 'pw' } })
   await root.kv.put({ key: Buffer.from('/a/k') })
   await root.auth.userAdd({ name: 'reader', password: 'pw' })
   tokens.reader = (await root.auth.authenticate({ name: 'reader', password: 'pw' })).token
 })
-
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** Starts a command whose first attempts to log in fail. The dial timeout ends before a retry. */
 function startWithLateLogin(line: string, { password = 'pw', failureCount = 1 } = {}) {

@@ -46,7 +46,7 @@ async function offerH2c(url: string, { headers = {}, body = '' } = {}) {
 }
 
 describe.each(runtimes)('the built program on %s', needsBash, (runtime) => {
-  const tsctl = (line: string) =>
+  const runInRuntime = (line: string) =>
     runScript(runtime, `tsctl --dial-timeout=1m --command-timeout=1m ${line}`)
 
   test.each([
@@ -58,7 +58,7 @@ describe.each(runtimes)('the built program on %s', needsBash, (runtime) => {
     const ca = scheme === 'https' ? `--cacert='${serverTlsFiles.ca}'` : ''
     for (const command of ['endpoint health', 'endpoint health --local']) {
       const flags = `--endpoints=${endpoints[scheme]} --proxy-url=${proxy.url} ${ca}`
-      expect(await tsctl(`${command} ${flags}`)).toMatchObject({ code: 0, stderr: '' })
+      expect(await runInRuntime(`${command} ${flags}`)).toMatchObject({ code: 0, stderr: '' })
     }
     expect(proxy.targets.length).toBeGreaterThanOrEqual(2)
   })
@@ -69,7 +69,7 @@ describe.each(runtimes)('the built program on %s', needsBash, (runtime) => {
       socket.write(`${ok}\r\nHTTP/1.1 503 `)
       socket.once('data', () => socket.end('No\r\nContent-Length: 8\r\n\r\ntunneled'))
     })
-    const { stderr } = await tsctl(
+    const { stderr } = await runInRuntime(
       `endpoint health --local --endpoints=${endpoints.http} --proxy-url=${proxy}`,
     )
     expect(stderr).toContain('503 tunneled')
@@ -78,7 +78,10 @@ describe.each(runtimes)('the built program on %s', needsBash, (runtime) => {
   test("reports a proxy's refusal that has a body", async () => {
     const proxy = await serveRaw((it) => it.end('HTTP/1.1 403 No\r\nContent-Length: 2\r\n\r\nno'))
     const line = `endpoint health --local --endpoints=${endpoints.http} --proxy-url=${proxy}`
-    expect(await tsctl(line)).toMatchObject({ code: 1, stderr: expect.stringContaining('403') })
+    expect(await runInRuntime(line)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('403'),
+    })
   })
 
   test.each([
@@ -87,7 +90,7 @@ describe.each(runtimes)('the built program on %s', needsBash, (runtime) => {
     ['lacks its last chunk', 'Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n', 1],
   ])('tells whether a response that %s is complete', async (_, rest, code) => {
     const endpoint = await serveRaw((socket) => socket.end(`HTTP/1.1 200 OK\r\n${rest}`))
-    const result = await tsctl(`endpoint health --local --endpoints=${endpoint}`)
+    const result = await runInRuntime(`endpoint health --local --endpoints=${endpoint}`)
     expect(result.code).toBe(code)
     expect(result.stdout + result.stderr).toContain(code === 0 ? 'is alive' : 'is not alive')
   })

@@ -5,7 +5,7 @@ import { run } from '../../support/cli/run.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'
-import { doctor, freeUrls, tsctl } from './cluster-commands.js'
+import { doctor, freeUrls, runAt } from './cluster-commands.js'
 
 ignoreStalls()
 
@@ -18,8 +18,8 @@ test('a restore of one member of three is a failure until it is completed', asyn
     members.start(2),
   ])
   const snapshot = `${members.dirOf(0)}.db`
-  expect((await tsctl([url], 'put', 'k', 'v')).code).toBe(0)
-  expect((await tsctl([url], 'snapshot', 'save', snapshot)).code).toBe(0)
+  expect((await runAt([url], 'put', 'k', 'v')).code).toBe(0)
+  expect((await runAt([url], 'snapshot', 'save', snapshot)).code).toBe(0)
   async function restore(index: number) {
     const { code, stderr } = await run([
       ...['snapshot', 'restore', snapshot, '--replace', `--data-dir=${members.dirOf(index)}`],
@@ -32,7 +32,7 @@ test('a restore of one member of three is a failure until it is completed', asyn
   // Its old client URL stays closed, so only its peer URL shows the other cluster.
   const restored = members.start(2, { listenClientUrls: [restoredUrl] })
   await eventually('the restored member', async () => {
-    const { code } = await tsctl([restoredUrl], 'endpoint', 'status')
+    const { code } = await runAt([restoredUrl], 'endpoint', 'status')
     return code === 0 || undefined
   })
   const remedy = expect.stringMatching(/for the restored data.*for the old data/s)

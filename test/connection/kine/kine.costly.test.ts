@@ -3,7 +3,7 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd, EtcdError } from '../../../src/sdk/client/client.js'
 import { liveRun } from '../../support/cli/live-run.js'
-import { run } from '../../support/cli/run.js'
+import { createTsctl } from '../../support/cli/tsctl.js'
 import { connected } from '../../support/clients/connecting.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startDroppingProxy } from '../../support/network/dropping-proxy.js'
@@ -19,12 +19,7 @@ describeWithKine('kine', () => {
   /** The prefix of all keys. An older release of kine can list only those that begin with /. */
   let root: string
 
-  async function tsctl(server: { endpoint: string }, args: readonly string[], stdin?: string) {
-    const argv = [`--endpoints=${server.endpoint}`, ...args]
-    const { code, stdout, stderr } = await run(argv, { connection: 'real', stdin: stdin ?? '' })
-    expect(code, stderr).toBe(0)
-    return `${stdout}`
-  }
+  const tsctl = createTsctl()
 
   /** Returns each key in etcd with its value and the TTL of its lease. */
   async function readEtcd(): Promise<string[]> {
@@ -44,21 +39,18 @@ describeWithKine('kine', () => {
     ...(root === '' ? ['zebra z'] : []),
   ]
 
-  const attempt = (endpoints: string, line: string) =>
-    run([`--endpoints=${endpoints}`, ...line.split(' ')], { connection: 'real' })
-
   /** Starts a kine that has the keys of `allKeys`, and returns a function that stops it. */
   async function startFilledKine() {
     kine = await startKine()
     await using connection = await connected(kine.endpoint)
     root = (await connection.abilities.has('keyRanges')) ? '' : '/'
-    await tsctl(kine, ['put', '/registry/events/e', 'event', '--ttl=1h'])
-    await tsctl(kine, ['put', '/registry/pods/p', '1'])
-    await tsctl(kine, ['put', '/registry/pods/p', '2'])
-    await tsctl(kine, ['put', 'zebra', 'z'])
+    await tsctl.ok('put /registry/events/e event --ttl=1h', { server: kine })
+    await tsctl.ok('put /registry/pods/p 1', { server: kine })
+    await tsctl.ok('put /registry/pods/p 2', { server: kine })
+    await tsctl.ok('put zebra z', { server: kine })
     // The API server records a compaction in this way, after which kine lists the key twice.
     const record = 'version("compact_rev_key") = "0"\n\nput compact_rev_key 3\n\n'
-    await tsctl(kine, ['txn'], `${record}get compact_rev_key\n\n`)
+    await tsctl.ok('txn', { server: kine, stdin: `${record}get compact_rev_key\n\n` })
     return () => kine[Symbol.asyncDispose]()
   }
 
@@ -70,46 +62,50 @@ describeWithKine('kine', () => {
   test('two kines at the same revision are two clusters', async () => {
     await using first = await startKine()
     await using second = await startKine()
-    await tsctl(first, ['put', '/app/a', 'first'])
-    await tsctl(second, ['put', '/app/a', 'second'])
-    const { stderr } = await attempt(`${first.endpoint},${second.endpoint}`, 'copy /app /copy')
+    await tsctl.ok('put /app/a first', { server: first })
+    await tsctl.ok('put /app/a second', { server: second })
+    const { stderr } = await tsctl('copy /app /copy', {
+      server: `${first.endpoint},${second.endpoint}`,
+    })
     expect(stderr).toMatch(/nothing was changed: .* have the same cluster ID, but different data/)
-    await tsctl(first, ['copy', '/app', '--from', `http://${second.endpoint}`, '--yes'])
-    expect(await tsctl(first, ['get', '/app/a'])).toBe('/app/a\nsecond\n')
+    await tsctl.ok('copy /app --from', `http://${second.endpoint}`, '--yes', { server: first })
+    expect(await tsctl.ok('get /app/a', { server: first })).toBe('/app/a\nsecond\n')
   })
 
   test('a compaction leaves the revisions that kine retains', async () => {
     await using retaining = await startKine({ minRetain: 1000 })
-    for (const value of ['1', '2', '3']) await tsctl(retaining, ['put', '/a', value])
-    await tsctl(retaining, ['compaction', '5'])
-    expect(await tsctl(retaining, ['get', '/a', '--rev=3'])).toBe('/a\n1\n')
+    for (const value of ['1', '2', '3']) await tsctl.ok('put /a', value, { server: retaining })
+    await tsctl.ok('compaction 5', { server: retaining })
+    expect(await tsctl.ok('get /a --rev=3', { server: retaining })).toBe('/a\n1\n')
   })
 
   describe('that is only read', () => {
     beforeAll(startFilledKine)
 
     test('export and import move all keys to etcd', async () => {
-      const exported = await tsctl(kine, ['export', root])
-      await tsctl(etcd, ['import', '-', '--leases=renew'], exported)
+      const exported = await tsctl.ok('export', root, { server: kine })
+      await tsctl.ok('import - --leases=renew', { server: etcd, stdin: exported })
       expect(await readEtcd()).toEqual(allKeys())
     })
 
     test('copy moves all keys to etcd', async () => {
-      await tsctl(etcd, ['copy', root, `--from=http://${kine.endpoint}`, '--leases=renew'])
+      await tsctl.ok('copy', root, `--from=http://${kine.endpoint}`, '--leases=renew', {
+        server: etcd,
+      })
       expect(await readEtcd()).toEqual(allKeys())
     })
 
     test('all keys are copied to an etcd that requires a user', async () => {
       for (const line of ['user add root:r', 'user grant-role root root', 'auth enable'])
-        await tsctl(etcd, line.split(' '))
+        await tsctl.ok(line.split(' '), { server: etcd })
       const from = `--from=http://${kine.endpoint}`
-      await tsctl(etcd, ['copy', root, from, '--leases=renew', '--user=root:r'])
-      await tsctl(etcd, ['auth', 'disable', '--user=root:r'])
+      await tsctl.ok('copy', root, from, '--leases=renew', '--user=root:r', { server: etcd })
+      await tsctl.ok('auth disable --user=root:r', { server: etcd })
       expect(await readEtcd()).toEqual(allKeys())
     })
 
     test('--leases keep is not suggested', async () => {
-      const { stderr } = await attempt(kine.endpoint, 'copy /registry/events /copy')
+      const { stderr } = await tsctl('copy /registry/events /copy', { server: kine })
       expect(stderr).toContain('to write such keys, use --leases renew')
     })
   })
@@ -122,7 +118,7 @@ describeWithKine('kine', () => {
       const agent = liveRun(['mirror', 'follow', root, ...clusters])
       await agent.waitForOutput(/following the source/)
       expect(await readEtcd()).toEqual(allKeys().slice(1))
-      await tsctl(kine, ['del', '/registry/pods/p'])
+      await tsctl.ok('del /registry/pods/p', { server: kine })
       await eventually('the deletion is mirrored', async () =>
         (await readEtcd()).includes('/registry/pods/p 2') ? undefined : true,
       )
@@ -143,17 +139,19 @@ describeWithKine('kine', () => {
         const { id } = await ui.call('plan', intent)
         await ui.call('write', { plan: id })
       }
-      expect(await tsctl(kine, ['history', key])).toMatch(/DELETE\n.* PUT .* 2\n$/)
+      expect(await tsctl.ok('history', key, { server: kine })).toMatch(/DELETE\n.* PUT .* 2\n$/)
     })
 
     test('a copy does not prune its source, whichever address of the database it reads', async () => {
       await using second = await startKine({ database: kine.database })
       for (const from of [kine.endpoint.replace('127.0.0.1', 'localhost'), second.endpoint]) {
         const line = `copy /registry/pods /registry --from http://${from} --prune --yes`
-        expect((await attempt(kine.endpoint, line)).stderr).toContain('the prefixes overlap')
+        expect((await tsctl(line, { server: kine })).stderr).toContain('the prefixes overlap')
       }
       const both = { endpoint: `${kine.endpoint},${second.endpoint}` }
-      expect(await tsctl(both, ['copy', '/registry/pods', '/copy'])).toBe('1 written, 0 deleted\n')
+      expect(await tsctl.ok('copy /registry/pods /copy', { server: both })).toBe(
+        '1 written, 0 deleted\n',
+      )
     })
 
     const lostKeys = ['created', 'replaced', 'deleted']
@@ -162,23 +160,23 @@ describeWithKine('kine', () => {
       async (lost) => {
         const folder = testDir()
         for (const key of ['/new/created', '/new/replaced', '/app/replaced', '/app/deleted'])
-          await tsctl(kine, ['put', key, key])
-        const before = await tsctl(kine, ['get', '/app/', '--prefix'])
+          await tsctl.ok('put', key, key, { server: kine })
+        const before = await tsctl.ok('get /app/ --prefix', { server: kine })
         await using proxy = await startDroppingProxy(kine.endpoint)
         let dropCount = 0
         proxy.choose = (method, request) =>
           method === 'Txn' && request.includes(`/app/${lost}`) && dropCount++ === 0
-            ? { what: 'response', meanwhile: () => tsctl(kine, ['put', '/other', 'kept']) }
+            ? { what: 'response', meanwhile: () => tsctl.ok('put /other kept', { server: kine }) }
             : undefined
-        const { shown, stderr } = await run(
+        const { shown, stderr } = await tsctl(
           [`--endpoints=${proxy.endpoint}`, 'copy', '/new', '/app', '--prune', '--yes'],
-          { connection: 'real', env: { XDG_STATE_HOME: folder }, terminal: { columns: 200 } },
+          { env: { XDG_STATE_HOME: folder }, terminal: { columns: 200 } },
         )
         expect(shown).toContain('2 written, 1 deleted')
         const [, undo = ''] = /undo: tsctl --endpoints \S+ (.*)$/m.exec(stderr) ?? []
-        await tsctl(kine, [...undo.split(' '), '--yes'])
-        expect(await tsctl(kine, ['get', '/app/', '--prefix'])).toBe(before)
-        expect(await tsctl(kine, ['get', '/other'])).toBe('/other\nkept\n')
+        await tsctl.ok(undo, '--yes', { server: kine })
+        expect(await tsctl.ok('get /app/ --prefix', { server: kine })).toBe(before)
+        expect(await tsctl.ok('get /other', { server: kine })).toBe('/other\nkept\n')
       },
     )
 

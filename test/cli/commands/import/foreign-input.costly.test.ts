@@ -57,8 +57,8 @@ test.each([
   await tsctl('put /shown/a {"url":"db:5432"}')
   await tsctl('put /shown/b', 'two: lines\nof text')
   const importOutput = async (writeOut: string) => {
-    const { stdout } = await tsctl('get /shown/ --prefix -w', writeOut)
-    return tsctl('import - --to-prefix /copy --dry-run', { stdin: stdout })
+    const { stdoutBytes } = await tsctl('get /shown/ --prefix -w', writeOut)
+    return tsctl('import - --to-prefix /copy --dry-run', { stdin: stdoutBytes })
   }
   expect(lastLine(await importOutput(format))).toMatch(new RegExp(`${name}.*get -w json`))
   expect((await importOutput('json')).shown).toBe('+ /copy/shown/a\n+ /copy/shown/b\n')

@@ -15,7 +15,7 @@ import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { programFile } from '../../../support/programs/program.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsInstalled, skipWhen } from '../../../support/runner/skipping.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 test.each([
   [[], 'accepts 1 arg(s), received 0'],
@@ -31,15 +31,13 @@ test.each([
 
 const { dir, removeDir } = temporaryDir()
 afterAll(removeDir)
-let server: EmbeddedServer
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
 // The completion scripts run tsctl from this directory, for example to complete a context name.
 const binDir = path.join(dir, 'bin')
 mkdirSync(binDir)
 symlinkSync(programFile, path.join(binDir, 'tsctl'))
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   const unusualKeys = [
     '/svc/h:80',

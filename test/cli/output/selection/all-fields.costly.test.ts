@@ -1,30 +1,20 @@
 // Tests `value.*`, and the same columns that `get -w table` chooses by itself on a terminal.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 
 async function store(values: readonly string[]): Promise<void> {
   await etcd.deletePrefix({ from: '' })
   for (const [index, value] of values.entries()) await etcd.put(`/j/${index + 1}`, value)
 }
 
-async function tsctl(line: string, options: RunOptions = {}) {
-  const args = [...line.split(' '), '--endpoints', server.endpoint]
-  const result = await run(args, { connection: 'real', ...options })
-  return { ...result, lines: `${result.stdout}`.split('\n').slice(0, -1) }
-}
+const tsctl = createTsctl({ server })
 
 const objectWith = (count: number): string =>
   `{${Array.from({ length: count }, (_, index) => `"f${index}":${index}`)}}`
@@ -128,7 +118,7 @@ test('a pipe, the name etcdctl and flags that choose the columns keep them', asy
   expect(await titlesOf('', {})).toEqual(withValue)
   expect(await titlesOf(' --width 300', {})).toEqual(withValue)
   const asEtcdctl = { ...onTerminal, program: 'etcdctl' } as const
-  expect(`${(await tsctl(`${get} -w table`, asEtcdctl)).stdout}`).not.toContain('.name')
+  expect((await tsctl(`${get} -w table`, asEtcdctl)).stdout).not.toContain('.name')
   expect(await titlesOf(' --hex')).toEqual(withValue)
   expect(await titlesOf(' --columns key,value')).toBe('KEY,VALUE')
   expect(await titlesOf(' --keys-only')).not.toMatch(/value/i)

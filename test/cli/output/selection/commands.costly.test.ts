@@ -84,14 +84,14 @@ const argsOf = (line: string): string[] =>
         .replace('DIR', folder),
     )
 
-async function tsctl(line: string, ...flags: string[]) {
+async function runSample(line: string, ...flags: string[]) {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_CONFIG_HOME: folder }
   const result = await run([...argsOf(line), ...flags], { connection: 'real', env, stdin: 'p\n' })
   return { ...result, text: `${result.stdout}` }
 }
 
 async function outputOf(line: string, ...flags: string[]): Promise<string> {
-  const { code, text, stderr } = await tsctl(line, ...flags)
+  const { code, text, stderr } = await runSample(line, ...flags)
   expect(code, `${line} ${flags.join(' ')}: ${stderr}`).toBe(0)
   return text
 }
@@ -246,7 +246,7 @@ test.each(plainReads.filter((line) => !line.startsWith('top')))(
     const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
     const none = await conditionOfNoRow(line)
     const summarize = async (...flags: string[]) => {
-      const { code, text, stderr } = await tsctl(line, ...flags)
+      const { code, text, stderr } = await runSample(line, ...flags)
       return { code, text, stderr: stderr.replace(/^reading the backup .*\n/, '') }
     }
     // The counts of `get` keep the form of other formats.
@@ -271,7 +271,7 @@ test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(li
     const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
     for (const format of ['simple', 'table', 'json', 'yaml']) {
       expect(await outputOf(line, '-w', format, `--expect-count=${count}`)).not.toBe('')
-      const failed = await tsctl(line, '-w', format, `--expect-count=${count + 1}`)
+      const failed = await runSample(line, '-w', format, `--expect-count=${count + 1}`)
       expect([failed.code, lastLine(failed)]).toEqual([7, expect.stringMatching(`found ${count}$`)])
     }
     await outputOf(line, '-w', 'jsonl', '--expect-count=0', await conditionOfNoRow(line))
@@ -296,7 +296,7 @@ test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(li
     const unmet = `${failing.length} of ${rows.length} row${rows.length === 1 ? '' : 's'} ${verb}`
     for (const format of [['-w', 'simple'], ['-w', 'table'], ['-w', 'yaml'], ['--count-only']]) {
       const check = async (...flags: string[]) => {
-        const result = await tsctl(line, ...format, ...flags)
+        const result = await runSample(line, ...format, ...flags)
         return `${format.join(' ')}: ${result.code} ${result.code === 0 ? '' : lastLine(result)}`
       }
       const start = `${format.join(' ')}:`
@@ -309,7 +309,9 @@ test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(li
       )
     }
     const print = async (condition: string) =>
-      linesOf((await tsctl(line, '--columns', stableNames.join(), `--require=${condition}`)).text)
+      linesOf(
+        (await runSample(line, '--columns', stableNames.join(), `--require=${condition}`)).text,
+      )
     expect([await print(`${name}!=`), await print(`${name}!=${text}`)]).toEqual([[], failing])
   },
 )
@@ -337,7 +339,7 @@ test.each(lists.filter((line) => !line.startsWith('top')))(
   async (line) => {
     const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
     for (const format of ['simple', 'table', 'json', 'yaml']) {
-      const { code, text } = await tsctl(line, '-w', format, '--limit=1')
+      const { code, text } = await runSample(line, '-w', format, '--limit=1')
       const declared = await declarationOf(argsOf(line))
       const isText =
         format === 'simple' || (format === 'json' && (declared?.kind || declared?.hasJsonDocument))
@@ -357,12 +359,12 @@ test('top selects and sorts its prefixes before the limit applies', async () => 
 
 test.each([...previews, 'watch k', 'wait k'])('`%s` does not sort or limit', async (line) => {
   for (const flag of ['--sort-by=key', '--limit=1'])
-    expect(await tsctl(line, flag)).toMatchObject({ code: 1, dialled: [] })
+    expect(await runSample(line, flag)).toMatchObject({ code: 1, dialled: [] })
 })
 
 test.each(['watch k', 'wait k', 'top', 'status --watch'])('`%s` counts no rows', async (line) => {
   for (const flag of ['--exit-code', '--count-only', '--expect-count=1', '--require=key=a']) {
-    const { code, dialled } = await tsctl(line, flag)
+    const { code, dialled } = await runSample(line, flag)
     expect([code, dialled]).toEqual([line === 'status --watch' ? 128 : 1, []])
   }
 })
@@ -395,7 +397,7 @@ test.each([...reads, 'auth status'].filter((line) => !line.includes('--count-onl
         const expected = values.filter((value) => `${value}` === word)
         expect(await print(`--where=${name}=${swapped}`), word).toHaveLength(expected.length)
       }
-      const refused = await tsctl(line, `--where=${name}=other`, '-w', 'jsonl')
+      const refused = await runSample(line, `--where=${name}=other`, '-w', 'jsonl')
       expect([refused.code, refused.dialled]).toEqual([4, []])
       expect(lastLine(refused)).toContain(words.join(', '))
     }
@@ -423,13 +425,13 @@ test.each(plainReads)('`%s` compares each column with --where', async (line) => 
 
   // Without --columns, the simple format omits the rows too, or refuses the flag.
   const unfiltered = await outputOf(line)
-  const { code, text, stderr } = await tsctl(line, await conditionOfNoRow(line))
+  const { code, text, stderr } = await runSample(line, await conditionOfNoRow(line))
   if ((await declarationOf(argsOf(line)))?.isSimpleText) expect(stderr).toContain('add --columns')
   else expect([code, linesOf(text).length < linesOf(unfiltered).length]).toEqual([0, true])
 })
 
 test.each(allLines)('`%s` refuses an unknown column before any request', async (line) => {
-  const result = await tsctl(line, '--columns=nothing')
+  const result = await runSample(line, '--columns=nothing')
   expect([result.code, result.text, result.dialled]).toEqual([4, '', []])
   for (const { name } of await columnsOf(line)) expect(lastLine(result)).toContain(name)
 })
@@ -437,7 +439,7 @@ test.each(allLines)('`%s` refuses an unknown column before any request', async (
 test.each([...previews, ...writes].filter((line) => !/^(auth status|del )/.test(line)))(
   '`%s` refuses --where',
   async (line) => {
-    const { code, stderr, dialled } = await tsctl(line, '--where=key=/app/a')
+    const { code, stderr, dialled } = await runSample(line, '--where=key=/app/a')
     expect([code, dialled]).toEqual([1, []])
     expect(stderr).toContain('--where only selects rows to print')
   },

@@ -1,22 +1,15 @@
 // Tests each way in which a condition can fail a command, beside the nearest line that is correct.
 import { gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
 import { run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { createContextCli } from '../../commands/find/context-cli.js'
 
-let server: EmbeddedServer
-let etcd: Etcd
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  etcd = new Etcd(server.endpoint)
-})
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
+const server = suiteServer()
+const etcd = suiteResource(() => new Etcd(server.endpoint))
 
 /** Stores each value under /j/1, /j/2 and so on. Only strings and bytes are not stored as JSON. */
 async function store(values: readonly unknown[], prefix = '/j/'): Promise<void> {
@@ -30,7 +23,7 @@ async function store(values: readonly unknown[], prefix = '/j/'): Promise<void> 
  * Returns the exit code, the printed names and standard error, without the empty ones. In `line`,
  * `_` stands for a space within an argument.
  */
-async function tsctl(line: string): Promise<string> {
+async function select(line: string): Promise<string> {
   const args = line.split(' ').map((it) => it.replaceAll('_', ' '))
   const result = await run([...args, '--endpoints', server.endpoint], { connection: 'real' })
   const names = `${result.stdout}`.replaceAll('/j/', '').trim().replaceAll('\n', ' ')
@@ -45,8 +38,8 @@ function check(values: readonly unknown[], lines: readonly [string, string | Reg
   for (const [line, expected, kept] of lines) {
     test(line, async () => {
       await store(values)
-      expect(await tsctl(line)).toEqual(matching(expected))
-      if (kept !== undefined) expect(await tsctl('find /j')).toBe(`0 | ${kept}`)
+      expect(await select(line)).toEqual(matching(expected))
+      if (kept !== undefined) expect(await select('find /j')).toBe(`0 | ${kept}`)
     })
   }
 }
@@ -187,7 +180,7 @@ describe('a part of a key', () => {
     ...['/j/mai', '/main/1', '/j/other/', '/j/main/2'].map((it) => [it, /^0 \| 1$/]),
   ])('del with key!=%s beside /j/main/1 gives %s', async (text, expected) => {
     await store(['a'], '/j/main/')
-    expect(await tsctl(`${del} --where key!=${text}`)).toMatch(expected)
+    expect(await select(`${del} --where key!=${text}`)).toMatch(expected)
   })
 })
 
@@ -209,7 +202,7 @@ describe('a word that is inside JSON', () => {
 })
 
 test.each(['--name', '--regex', '--value', '--text'])('find refuses a second %s', async (flag) => {
-  expect(await tsctl(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(/only one pattern/)
+  expect(await select(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(/only one pattern/)
 })
 
 describe('a value that is not UTF-8', () => {
@@ -293,7 +286,7 @@ describe.each([
   ])
   test('is accepted if a row has it', async () => {
     await store(withField(['done', text.replaceAll('_', ' ')]))
-    expect(await tsctl(`${get} --where value.x=${text} --exit-code`)).toBe('0 | 2')
+    expect(await select(`${get} --where value.x=${text} --exit-code`)).toBe('0 | 2')
   })
 })
 
@@ -375,7 +368,7 @@ describe('a missing key with keys below it', () => {
     ['job:', 'find job --expect-count 0', /^0/],
   ])('beside %s1, `%s` gives %s', async (prefix, line, expected) => {
     await store(['a'], prefix)
-    expect(await tsctl(line)).toEqual(matching(expected))
+    expect(await select(line)).toEqual(matching(expected))
   })
   test.each([
     ['task: --expect-count 0', /^4 .*task:1.*--separator/],
@@ -385,7 +378,7 @@ describe('a missing key with keys below it', () => {
   ])('after task:1 was deleted, `find --deleted %s` gives %s', async (line, expected) => {
     await store(['a'], 'task:')
     await store([])
-    expect(await tsctl(`find --deleted ${line}`)).toMatch(expected)
+    expect(await select(`find --deleted ${line}`)).toMatch(expected)
   })
 })
 
@@ -441,10 +434,10 @@ describe('a field that no row has', () => {
   test('a misspelling that only the 1,500th value shows fails a check and a deletion', async () => {
     await store(Array.from({ length: 1499 }, () => ({ id: 1 })))
     const where = '--where value.stat=failed'
-    expect(await tsctl(`${get} ${where} --expect-count 0`)).toMatch(warned)
+    expect(await select(`${get} ${where} --expect-count 0`)).toMatch(warned)
     await etcd.put('/j/last', '{"state":"failed"}')
     for (const line of [`${get} --expect-count 0`, 'find /j --exit-code', `${wait} --deleted`, del])
-      expect(await tsctl(`${line} ${where}`), line).toMatch(/^4 .*but one has "state"/)
+      expect(await select(`${line} ${where}`), line).toMatch(/^4 .*but one has "state"/)
   })
 
   test.each([
@@ -458,9 +451,9 @@ describe('a field that no row has', () => {
       Array.from({ length: 1100 }, () => ({ errors: [], 'app.ports': [], labels: { app: 'a' } })),
     )
     const line = `${get} --where ${field}=5 --expect-count 0`
-    expect(await tsctl(line)).toMatch(warned)
+    expect(await select(line)).toMatch(warned)
     await etcd.put('/j/last', JSON.stringify(last))
-    expect(await tsctl(line)).toMatch(/^4 .*but one has '?value/)
+    expect(await select(line)).toMatch(/^4 .*but one has '?value/)
   })
 })
 

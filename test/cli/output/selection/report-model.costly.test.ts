@@ -3,11 +3,11 @@
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { writtenTimeMs, writtenTimes } from '../../../support/values/written-times.js'
 
 /** A field as JSON, and what it is to the model. `rank` is in tenths, milliseconds or bytes. */
@@ -381,7 +381,7 @@ function argsOf(request: Report, rowCount: number): string[] {
   ].filter(Boolean)
 }
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
 const sources = {
   cluster: [],
@@ -389,31 +389,22 @@ const sources = {
   backup: ['--from', path.join(dir, 'backup')],
 }
 
-const tsctl = (...args: string[]) =>
-  run([...args, '--endpoints', server.endpoint], { connection: 'real' })
-
-async function outputOf(...args: string[]): Promise<string> {
-  const result = await tsctl(...args)
-  expect(result.code, result.stderr).toBe(0)
-  return `${result.stdout}`
-}
+const tsctl = createTsctl({ server })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   mkdirSync(path.join(dir, 'backup'))
   // The backup has half of the keys in its snapshot, and the others in its change log.
   const rows = Object.values(folders).flat()
   async function putHalf(parity: number): Promise<void> {
     for (const { key, value } of rows.filter((_, index) => index % 2 === parity))
-      await outputOf('put', key, value)
+      await tsctl.ok('put', key, value)
   }
   await putHalf(0)
   const backup = await startSyntheticBackup(path.join(dir, 'backup'), server.endpoint)
   await putHalf(1)
   await backup.follow((revision) => Date.now() - 600_000 + revision * 1000)
-  await outputOf('snapshot', 'save', path.join(dir, 'now.db'))
+  await tsctl.ok('snapshot save', path.join(dir, 'now.db'))
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 const formats = ['simple', 'table', 'markdown', 'csv', 'jsonl', 'yaml']
 const layouts = fc.constantFrom([], ['--columns=key'], ['--columns=NAME:key,B:value.load'])
@@ -435,7 +426,7 @@ test.each(Object.entries(sources))(
     const property = fc.asyncProperty(report, layouts, format, async (request, layout, format) => {
       const expected = predictRows(request)
       const args = [...argsOf(request, expected.printed.length), ...layout, ...from, '-w', format]
-      const { code, stdout, stderr } = await tsctl(...args)
+      const { code, stdout, stderr } = await tsctl(args)
       expect({ code, printed: keysIn(stdout) }, `${args.join(' ')}\n${stderr}`).toEqual(expected)
       codes.push(code)
     })
@@ -451,8 +442,8 @@ test.each(Object.entries(sources))('a %s gives the groups of the model', async (
   const property = fc.asyncProperty(reportWith(commands, ['count', 'team', 'zone']), async (it) => {
     const expected = predictGroups(it)
     const args = [...argsOf(it, expected.printed.length), '--count-by=T:value.team,value.zone']
-    const { code, stdout, stderr } = await tsctl(...args, ...from)
-    const printed = `${stdout}`.split('\n').slice(0, -1)
+    const { code, stdout, stderr } = await tsctl(args, ...from)
+    const printed = stdout.split('\n').slice(0, -1)
     expect({ code, printed }, `${args.join(' ')}\n${stderr}`).toEqual(expected)
     codes.push(code)
   })
@@ -464,7 +455,7 @@ test('`in` selects the union of its equalities, and `notin` the rest', async () 
   const property = fc.asyncProperty(folderName, itemsOfField, async (folder, [name, items]) => {
     const list = async (...conditions: string[]) => {
       const flags = conditions.map((it) => `--where=${name}${it}`)
-      return keysIn(await outputOf('find', `/r/${folder}/`, '--allow-unjudged', ...flags))
+      return keysIn(await tsctl.ok('find', `/r/${folder}/`, '--allow-unjudged', ...flags))
     }
     const union = new Set((await Promise.all(items.map((it) => list(`=${it}`)))).flat())
     expect(await list(` in ${listOf(items)}`)).toEqual([...union].sort())
@@ -489,12 +480,12 @@ test('a report on YAML equals the report on the same data as JSON', async () => 
     async (request, folder, format) => {
       const resultIn = async (folder: string) => {
         const { code, stdout } = await tsctl(
-          ...argsOf({ ...request, folder }, 1),
+          argsOf({ ...request, folder }, 1),
           columns,
           '-w',
           format,
         )
-        return { code, stdout: `${stdout}` }
+        return { code, stdout }
       }
       expect(await resultIn(`${folder}Yaml`)).toEqual(await resultIn(folder))
     },
@@ -515,7 +506,7 @@ test('a check that exits with 0 has judged every row', async () => {
     async (command, folder, it) => {
       const line = [...command, `/r/${folder}/`, '--columns=key']
       const list = async (change: Partial<Condition>) =>
-        keysIn(await outputOf(...line, '--allow-unjudged', flagOf('where', { ...it, ...change })))
+        keysIn(await tsctl.ok(line, '--allow-unjudged', flagOf('where', { ...it, ...change })))
       const matching = await list({})
       const others = await list({ operator: opposites[it.operator] })
       const judged = [...matching, ...others, ...(await list({ operator: '=', text: '' }))]
@@ -527,7 +518,7 @@ test('a check that exits with 0 has judged every row', async () => {
         require: [flagOf('require', it)],
       }
       for (const [name, flags] of Object.entries(checks)) {
-        if ((await tsctl(...line, ...flags)).code !== 0) continue
+        if ((await tsctl(line, ...flags)).code !== 0) continue
         expect((name === 'require' ? matching : judged).toSorted(), `${flags}`).toEqual(all)
         passedChecks.add(name)
       }

@@ -1,12 +1,12 @@
 // These tests check how `get -w table` shows the fields of JSON values on a terminal.
 // UPDATE_GOLDEN=1 rewrites the golden files fixtures/golden/screens/fields-WIDTH.txt.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
 import { expectGolden } from '../../../support/runner/golden.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const flags = [
   [
@@ -67,7 +67,7 @@ const services = ['cart', 'payments', 'search'].map((name, index) => {
   return [`/services/${name}/${name}-7d9f8b6c5-q8w3${index}`, JSON.stringify(value)] as const
 })
 
-let server: EmbeddedServer
+const server = suiteServer({ clock: longTimeoutClock })
 
 async function store(pairs: Record<string, unknown>, lease = '0'): Promise<void> {
   await using client = await connected(server.endpoint)
@@ -79,11 +79,9 @@ async function store(pairs: Record<string, unknown>, lease = '0'): Promise<void>
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
   await store(values)
   await store(Object.fromEntries(services), '7587869753155676423')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 async function screenOf(args: string, columns?: number, options: RunOptions = {}) {
   const argv = [

@@ -1,7 +1,7 @@
 // These tests check that tables fit the width of the terminal and say what they omit. In a pipe, or
 // when invoked as etcdctl, tables have their full width.
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { defaultColumns } from '../../../../src/cli/output/columns/column.js'
 import {
   toKeyValueRow,
@@ -19,26 +19,19 @@ import { loadTerminal } from '../../../../src/cli/output/terminal.js'
 import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer({ clock: longTimeoutClock })
 const longValue = 'a long value with 漢字 in it '.repeat(9).trim()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
-  await tsctl(['put', '/app/name', longValue])
-  await tsctl(['put', '/app/port', '8080'])
+  await tsctl('put /app/name', longValue)
+  await tsctl('put /app/port 8080')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
-const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {}) =>
-  run(args, {
-    env: { ETCDCTL_ENDPOINTS: server.endpoint },
-    connection: 'real',
-    clock: frozenClock,
-    ...options,
-  })
+const tsctl = createTsctl({ server, clock: frozenClock })
 
 const hint = 'Hint: table fitted to the width; `-w yaml` also shows'
 
@@ -58,18 +51,18 @@ const commands = [
 ]
 
 test.each(commands)('%s %s fits the terminal width', async (...args) => {
-  const piped = `${(await tsctl([...args, '-w', 'table'])).stdout}`
+  const piped = (await tsctl(args, '-w', 'table')).stdout
   for (const columns of [60, 80, 120, 200]) {
-    const got = await tsctl([...args, '-w', 'table'], { terminal: { columns } })
-    const lines = stripColors(`${got.stdout}`).split('\n')
+    const got = await tsctl(args, '-w', 'table', { terminal: { columns } })
+    const lines = stripColors(got.stdout).split('\n')
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(lines[0]).toMatch(/^\+-/)
     const isWide = piped.split('\n').some((line) => textWidth(line) > columns)
     expect(isWide ? ['', hint] : ['']).toContain(got.stderr.replace(/\s+[A-Z][^a-z]*$/, ''))
   }
   const terminal = { columns: 60 }
-  const etcdctl = await tsctl([...args, '-w', 'table'], { terminal, program: 'etcdctl' })
-  if (etcdctl.code === 0) expect(stripColors(`${etcdctl.stdout}`).split('\n')[0]).toMatch(/^\+|^$/)
+  const etcdctl = await tsctl(args, '-w', 'table', { terminal, program: 'etcdctl' })
+  if (etcdctl.code === 0) expect(stripColors(etcdctl.stdout).split('\n')[0]).toMatch(/^\+|^$/)
 })
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are what is sought.
@@ -78,9 +71,9 @@ const stripColors = (text: string): string => text.replace(/\x1b\[\d+m/g, '')
 test('history uses the available width', async () => {
   const lineOf = async (columns?: number) => {
     const options = columns === undefined ? {} : { terminal: { columns } }
-    const { stdout } = await tsctl(['history', '/app/name'], options)
+    const { stdout } = await tsctl('history /app/name', options)
     // On a terminal, column titles precede the line.
-    return `${stdout}`.trimEnd().split('\n').at(-1) ?? ''
+    return stdout.trimEnd().split('\n').at(-1) ?? ''
   }
   expect(textWidth(await lineOf(60))).toBeGreaterThan(56)
   expect(textWidth(await lineOf(60))).toBeLessThanOrEqual(60)
@@ -93,15 +86,13 @@ test('history uses the available width', async () => {
 test('selected columns that cannot fit are printed as records, in full', async () => {
   const args = ['get', '/app/name', '-w', 'table', '--columns=key,value,createRevision,modRevision']
   const { stdout, stderr } = await tsctl(args, { terminal: { columns: 60 } })
-  const value = /VALUE {2,}([\s\S]*?)\n[A-Z]/.exec(stripColors(`${stdout}`))?.[1] ?? ''
+  const value = /VALUE {2,}([\s\S]*?)\n[A-Z]/.exec(stripColors(stdout))?.[1] ?? ''
   expect(value.replace(/\n {2,}/g, ' ')).toBe(longValue)
   expect(stderr).toBe('')
 })
 
 test('the hint follows the table, in one line', async () => {
-  const { shown } = await tsctl(['get', '/app', '--prefix', '-w', 'table'], {
-    terminal: { columns: 80 },
-  })
+  const { shown } = await tsctl('get /app --prefix -w table', { terminal: { columns: 80 } })
   expect(stripColors(shown)).toBe(
     [
       '+-----------+--------------------------------------------------+--------------+',
@@ -118,7 +109,7 @@ test('the hint follows the table, in one line', async () => {
 test('a terminal gets no hint about columns that are empty or have their default', async () => {
   const args = ['get', '/app/port', '-w', 'table']
   const { stdout, stderr } = await tsctl(args, { terminal: { columns: 66 } })
-  expect(`${stdout}`).not.toContain('LEASE')
+  expect(stdout).not.toContain('LEASE')
   expect(stderr).toBe('')
 })
 
@@ -131,13 +122,13 @@ test.each<[string, Partial<RunOptions>]>([
     { stdout: Object.assign(new PassThrough(), { isTTY: true, columns: 66 }) },
   ],
 ])('%s, the hint of --width names the columns', async (_, options) => {
-  const { stderr } = await tsctl(['get', '/app/port', '-w', 'table', '--width=66'], options)
+  const { stderr } = await tsctl('get /app/port -w table --width=66', options)
   expect(stderr).toContain('empty or default columns hidden: LEASE; use `--columns` or `-w yaml`\n')
 })
 
 test('status reports that it omits columns on a narrow terminal', async () => {
-  const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
-  const lines = stripColors(`${stdout}`).split('\n')
+  const { stdout, stderr } = await tsctl('status', { terminal: { columns: 60 } })
+  const lines = stripColors(stdout).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
   expect(stderr).toContain(hint)
 })
@@ -216,15 +207,15 @@ test.each([
 test('a terminal gets no hint about shortened text', async () => {
   const args = ['get', '/app/name', '-w', 'table', '--columns=key,value']
   const { stdout, stderr } = await tsctl(args, { terminal: { columns: 60 } })
-  expect([`${stdout}`.includes('…'), stderr]).toEqual([true, ''])
+  expect([stdout.includes('…'), stderr]).toEqual([true, ''])
 })
 
 test('every table on a terminal shows a TTL as a duration, and a pipe gets seconds', async () => {
   const terminal = { columns: 120 }
-  const grant = `${(await tsctl(['lease', 'grant', '9000', '-w', 'table'], { terminal })).stdout}`
+  const grant = (await tsctl('lease grant 9000 -w table', { terminal })).stdout
   expect(grant).toContain(' 2h30m |')
   const id = /[\da-f]{16}/.exec(grant)?.[0] ?? ''
-  await tsctl(['put', '/leased', '1', '--lease', id])
+  await tsctl('put /leased 1 --lease', id)
   for (const args of [
     ['get', '/leased', '--columns=ttl'],
     ['find', '/leased', '--columns=ttl'],
@@ -233,8 +224,8 @@ test('every table on a terminal shows a TTL as a duration, and a pipe gets secon
     ['lease', 'list', '--columns=ttl'],
   ]) {
     const line = [...args, '-w', 'table']
-    expect(`${(await tsctl(line, { terminal })).stdout}`).toMatch(/ 2h\d\dm \|/)
-    expect(`${(await tsctl(line)).stdout}`).toMatch(/ [89]\d{3} \|/)
+    expect((await tsctl(line, { terminal })).stdout).toMatch(/ 2h\d\dm \|/)
+    expect((await tsctl(line)).stdout).toMatch(/ [89]\d{3} \|/)
   }
 })
 
@@ -293,8 +284,8 @@ test.each([
   'watch with --width %i and %j names the columns that it hides',
   async (columns, flags, firstLine, hidden) => {
     const args = ['watch', '/app/port', '--rev=1', '--count=1', '--time', '-w', 'table', ...flags]
-    const { stdout, stderr } = await tsctl([...args, `--width=${columns}`])
-    const lines = `${stdout}`.split('\n')
+    const { stdout, stderr } = await tsctl(args, `--width=${columns}`)
+    const lines = stdout.split('\n')
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(
       lines
@@ -358,7 +349,7 @@ test.each([
 ])('watch on a terminal draws its table in the %s style', async (style, start) => {
   const args = ['watch', '/app/port', '--rev=1', '--count=1', '-w', 'table', '--table-style', style]
   const { stdout } = await tsctl(args, { terminal: { columns: 120 } })
-  expect(stripColors(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
+  expect(stripColors(stdout).replace(/PUT +/, 'PUT ')).toMatch(start)
 })
 
 test('a key with its own width is shortened as it would be in a list', () => {

@@ -1,11 +1,12 @@
 // These tests compare tables on terminals of 80 and 160 columns, and their hints, with the golden
 // files fixtures/golden/screens/tables-WIDTH.txt. UPDATE_GOLDEN=1 rewrites the files.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
 import { expectGolden } from '../../../support/runner/golden.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const services = ['accounts', 'billing', 'cart', 'catalog', 'checkout', 'delivery']
 
@@ -27,21 +28,13 @@ const pairs = [
   ...deployments,
 ]
 
-let server: EmbeddedServer
+const server = suiteServer({ clock: longTimeoutClock })
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  run(['--endpoints', server.endpoint, ...line.split(' ')], {
-    env: { NO_COLOR: '1' },
-    connection: 'real',
-    clock: frozenClock,
-    ...options,
-  })
+const tsctl = createTsctl({ server, env: { NO_COLOR: '1' }, clock: frozenClock })
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
   for (const [key, value] of pairs) await tsctl(`put ${key} ${value}`)
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** A real cluster has other ports, IDs and sizes in every run. */
 const members = ['北京-1', '上海-2', '深圳-3'].map((name, index) => ({
@@ -109,6 +102,6 @@ test('in a pipe, --width keeps the start of every value and breaks a title', asy
   const { stdout } = await tsctl(
     `get /deployments/ --prefix -w table --columns ${report} --width 80`,
   )
-  expect(`${stdout}`.match(/registry\.example\.co…/g)).toHaveLength(12)
-  expect(`${stdout}`).not.toContain('value.replicas')
+  expect(stdout.match(/registry\.example\.co…/g)).toHaveLength(12)
+  expect(stdout).not.toContain('value.replicas')
 })

@@ -2,24 +2,21 @@
 // ends when the agent fails.
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
 let unrelated: string
 let backupCount = 0
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   unrelated = path.join(dir, 'unrelated')
   await mkdir(unrelated)
   await writeFile(path.join(unrelated, 'notes.txt'), '')
 })
-
-afterAll(() => server[Symbol.asyncDispose]())
 
 const follow = (location: string, flags: string[], { isTerminal = false } = {}) =>
   liveRun(

@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { longTimeoutEnv, type RunOptions, run } from '../../../support/cli/run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
@@ -37,11 +38,9 @@ function useCluster({ advertisesTls }: { advertisesTls: boolean }) {
   const secure: string[] = []
   const plain: string[] = []
   const stops: (() => unknown)[] = []
-  const tsctl = (line: string, { env, ...options }: RunOptions = {}) => {
-    const cluster = { ETCDCTL_ENDPOINTS: secure[0], ETCDCTL_CACERT: tlsFixture('ca.crt') }
-    const allEnv = { ...longTimeoutEnv, ...cluster, ...login, ...env }
-    return run(line.split(' '), { ...options, env: allEnv, connection: 'real' })
-  }
+  const tsctl = createTsctl(() => ({
+    env: { ETCDCTL_ENDPOINTS: secure[0], ETCDCTL_CACERT: tlsFixture('ca.crt'), ...login },
+  }))
   beforeAll(async () => {
     const dir = temporaryDir()
     const peers = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
@@ -96,7 +95,7 @@ describe('members that advertise only http:// URLs', () => {
   })
 
   test('get no token that the user has given', async () => {
-    const token = (await tsctl('auth token')).stdout.toString().trim()
+    const token = (await tsctl('auth token')).stdout.trim()
     const env = { ETCDCTL_USER: '', ETCDCTL_PASSWORD: '', ETCDCTL_AUTH_JWT_TOKEN: token }
     expect(await tsctl('get /app/a', { env })).toMatchObject({ code: 0 })
     await tsctl('endpoint status --cluster', { env })
@@ -168,6 +167,6 @@ describe('members with both kinds of URL', () => {
 
   test('are checked at each URL if the endpoints do not use TLS', async () => {
     const { stdout } = await tsctl(`endpoint status --cluster --endpoints ${plain[0]}`)
-    expect(stdout.toString().trim().split('\n')).toHaveLength(4)
+    expect(stdout.trim().split('\n')).toHaveLength(4)
   })
 })

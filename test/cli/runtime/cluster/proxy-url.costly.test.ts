@@ -8,6 +8,7 @@ import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import {
@@ -34,8 +35,7 @@ let plainUrl: string
 
 const lookup: RunOptions['lookup'] = (name) => expect.unreachable(`${name} was resolved locally`)
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  run(line.split(' '), { lookup, connection: 'real', ...options })
+const tsctl = createTsctl({ lookup })
 
 beforeAll(async () => {
   const cert = pem('server-other-name.crt') + pem('intermediate.crt')

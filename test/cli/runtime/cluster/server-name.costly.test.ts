@@ -6,7 +6,7 @@ import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
@@ -27,12 +27,9 @@ let tunneled: Awaited<ReturnType<typeof startServer>>
 let direct: typeof tunneled
 const urlOf = ({ port }: { port: number }): string => `https://127.0.0.1:${port}`
 
-const tsctl = (line: string | string[], { env, ...options }: RunOptions = {}) =>
-  run(typeof line === 'string' ? line.split(' ') : line, {
-    ...options,
-    env: { ETCDCTL_ENDPOINTS: urlOf(tunneled), ETCDCTL_CACERT: cacert, ...env },
-    connection: 'real',
-  })
+const tsctl = createTsctl(() => ({
+  env: { ETCDCTL_ENDPOINTS: urlOf(tunneled), ETCDCTL_CACERT: cacert },
+}))
 
 beforeAll(async () => {
   tunneled = await startServer({ tls: identity('server-other-name.crt') })
@@ -74,9 +71,7 @@ test('a context stores the name, and a second cluster uses only its own', async 
   using contexts = await withContexts()
   const env = { ...contexts.env, ETCDCTL_TLS_SERVER_NAME: name }
   await tsctl('context set tunneled', { env })
-  await tsctl(['context', 'set', 'direct', '--endpoints', urlOf(direct), '--cacert', cacert], {
-    env,
-  })
+  await tsctl('context set direct --endpoints', urlOf(direct), '--cacert', cacert, { env })
   expect(contexts.text().match(/tlsServerName: .*/g)).toEqual([`tlsServerName: ${name}`])
   expect((await tsctl('get /a/k --context direct', { env })).code).toBe(0)
   expect((await tsctl('get /a/k --from direct', { env })).code).toBe(0)

@@ -6,9 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
 import { longTimeoutEnv, type RunOptions, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { openPlainChannel } from '../../../support/network/open-plain-channel.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+
+const tsctl = createTsctl()
 
 /** The probes that compare the clusters have a built-in timeout of one second. */
 const probing = { connection: 'real', clock: frozenClock } as const
@@ -33,11 +36,10 @@ const runOnBothClusters = (args: string[]) => {
 const revisions = async () => {
   const results = await Promise.all(
     [one, other].map(({ endpoint }) => {
-      const env = { ETCDCTL_ENDPOINTS: endpoint }
-      return run(['get', 'x', '-w', 'json'], { env, connection: 'real' })
+      return tsctl('get x -w json', { server: endpoint })
     }),
   )
-  return results.map(({ stdout }) => JSON.parse(`${stdout}`).header.revision)
+  return results.map(({ stdout }) => JSON.parse(stdout).header.revision)
 }
 
 test.each([
@@ -54,8 +56,7 @@ test.each([
   ['edit', 'app/a'],
 ])('%s %s rejects endpoints of two clusters', async (...args) => {
   for (const { endpoint } of [one, other]) {
-    const env = { ETCDCTL_ENDPOINTS: endpoint }
-    await run(['put', 'app/a', 'x'], { env, connection: 'real' })
+    await tsctl('put app/a x', { server: endpoint })
   }
   const before = await revisions()
   const { code, stderr } = await runOnBothClusters(args)
@@ -91,10 +92,7 @@ test('a twin with a password is found, although it ignores the shared token', as
   await using first = await startEmbedded({ storage: 'memory', config })
   await using twin = await startEmbedded({ storage: 'memory', config })
   const runOn = (endpoints: string, line: string) =>
-    run(
-      [...line.split(' '), `--endpoints=${endpoints}`, '--command-timeout=1m', '--user=root:pw'],
-      { connection: 'real' },
-    )
+    tsctl(line, `--endpoints=${endpoints}`, '--command-timeout=1m', '--user=root:pw')
   // The twin has a shorter log, so it waits for the index in the token instead of rejecting it.
   for (const key of 'abcdef') await runOn(first.endpoint, `put app/${key} x`)
   for (const { endpoint } of [first, twin])

@@ -7,6 +7,7 @@ import { parseAccessFile } from '../../../../src/data/access/access-file.js'
 import { readPasswords } from '../../../../src/data/access/passwords.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connectOptionsFor, withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { isWindows } from '../../../support/programs/other-systems.js'
@@ -85,12 +86,12 @@ test.each<[string, string, Buffer, number]>([
   ['wrong', 'other', Buffer.from('\ufeffpw\n'), 2],
 ])('a password command logs in, or not, as the user %s', async (user, stored, output, code) => {
   using contexts = await withPasswordCommand(user, output)
-  const tsctl = (args: string[], env = {}) => contexts.run(args, { env, connection: 'real' })
-  const added = await tsctl(['user', 'add', `${user}:${stored}`, '--user=root:pw'])
+  const tsctl = createTsctl({ env: contexts.env })
+  const added = await tsctl('user add', `${user}:${stored}`, '--user=root:pw')
   expect(added).toMatchObject({ code: 0 })
-  const first = await tsctl(['auth', 'token'])
+  const first = await tsctl('auth token')
   expect(first).toMatchObject({ code })
   // With an earlier token, `auth token` runs the command on another path.
-  const env = { ETCDCTL_AUTH_JWT_TOKEN: `${first.stdout}`.trim() }
-  expect(await tsctl(['auth', 'token'], env)).toMatchObject({ code })
+  const env = { ETCDCTL_AUTH_JWT_TOKEN: first.stdout.trim() }
+  expect(await tsctl('auth token', { env })).toMatchObject({ code })
 })

@@ -1,13 +1,10 @@
 // Tests that the hint after a refused deletion lifts exactly the protections that refuse it.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
 test.each([
   ['del /a/b/1', '', '/a, /a/b', '/a/c /z'],
@@ -19,13 +16,12 @@ test.each([
   using contexts = await withContexts(
     `contexts:\n  p:\n    endpoints: [${server.endpoint}]\n    protect: [/a, /a/b, /a/c, /z]\n`,
   )
-  const tsctl = (args: string, input = '') =>
-    contexts.run(args.split(' '), { connection: 'real', env: { TSCTL_CONTEXT: 'p' }, stdin: input })
-  const lease = `${(await tsctl('lease grant 600')).stdout}`.split(' ')[1] ?? ''
+  const tsctl = createTsctl({ env: { ...contexts.env, TSCTL_CONTEXT: 'p' } })
+  const lease = (await tsctl('lease grant 600')).stdout.split(' ')[1] ?? ''
   const unguarded = `--context= --endpoints=${server.endpoint}`
   for (const key of ['/a/1', '/a/b/1', '/z'])
     await tsctl(`put ${key} 1 --lease=${lease} ${unguarded}`)
-  const runDeletion = () => tsctl(line.replace('LEASE', lease), stdin)
+  const runDeletion = () => tsctl(line.replace('LEASE', lease), { stdin })
 
   const { code, stderr } = await runDeletion()
   const command = `context set p ${lifted.replace(/([^ ,]+),?/g, '--unprotect=$1')}`

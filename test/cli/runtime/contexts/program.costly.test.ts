@@ -8,7 +8,7 @@ import { longTimeoutEnv } from '../../../support/cli/run.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { programArgv } from '../../../support/programs/program.js'
 
-async function tsctl(line: string, env: Record<string, string>): Promise<string> {
+async function spawnTsctl(line: string, env: Record<string, string>): Promise<string> {
   const [program, ...args] = [...programArgv(), ...line.split(' ')]
   const running = promisify(execFile)(program, args, { env: { PATH: process.env.PATH, ...env } })
   running.child.stdin.end()
@@ -18,12 +18,12 @@ async function tsctl(line: string, env: Record<string, string>): Promise<string>
 test('the built program uses the current context, and obeys its guard', async () => {
   await using server = await startServer()
   using contexts = await withContexts()
-  await tsctl(`context set a --endpoints=${server.endpoint}`, contexts.env)
-  await tsctl('context use a', contexts.env)
-  expect(await tsctl('put k v', contexts.env)).toBe('OK\n')
-  await tsctl('context set a --read-only', contexts.env)
-  await expect(tsctl('del k', contexts.env)).rejects.toThrow('read-only')
-  expect(await tsctl('get k', contexts.env)).toBe('k\nv\n')
+  await spawnTsctl(`context set a --endpoints=${server.endpoint}`, contexts.env)
+  await spawnTsctl('context use a', contexts.env)
+  expect(await spawnTsctl('put k v', contexts.env)).toBe('OK\n')
+  await spawnTsctl('context set a --read-only', contexts.env)
+  await expect(spawnTsctl('del k', contexts.env)).rejects.toThrow('read-only')
+  expect(await spawnTsctl('get k', contexts.env)).toBe('k\nv\n')
 })
 
 test('the built program uses the token of `auth token` with a named context', async () => {
@@ -32,7 +32,7 @@ test('the built program uses the token of `auth token` with a named context', as
     `contexts: {a: {endpoints: '${server.endpoint}', user: root}}`,
   )
   const env = { ...contexts.env, ...longTimeoutEnv, XDG_STATE_HOME: contexts.folder }
-  const token = await tsctl('auth token --context=a --password=pw', env)
+  const token = await spawnTsctl('auth token --context=a --password=pw', env)
   const withToken = { ...env, ETCDCTL_AUTH_JWT_TOKEN: token.trim() }
-  expect(await tsctl('put k v --context=a', withToken)).toBe('OK\n')
+  expect(await spawnTsctl('put k v --context=a', withToken)).toBe('OK\n')
 })

@@ -25,7 +25,7 @@ beforeEach(async () => {
   folder = path.join(contexts.folder, 'backup')
   await mkdir(folder)
   await contexts.run(['context', 'set', 'prod', '--endpoints', server.endpoint, '--backup', folder])
-  await tsctl('put a 1')
+  await inProd('put a 1')
   backup = await startSyntheticBackup(folder, server.endpoint)
 })
 
@@ -37,7 +37,7 @@ afterEach(async () => {
 const now = Date.now()
 const clock: Clock = { ...frozenClock, wall: () => now }
 
-async function tsctl(line: string, options: RunOptions = {}) {
+async function inProd(line: string, options: RunOptions = {}) {
   const args = [...(options.program ? [] : ['--context=prod']), ...line.split(' ')]
   const result = await contexts.run(args, { connection: 'real', clock, ...options })
   return { code: result.code, stdout: `${result.stdout}`, stderr: result.stderr }
@@ -48,7 +48,7 @@ const typing = (reply: string): RunOptions => ({ terminal: { columns: 300 }, std
 /** Ends the backup at revision 2, and brings the cluster to revision 6. */
 async function fallBehind({ ageMs }: { ageMs: number }): Promise<void> {
   await backup.follow(() => now - ageMs)
-  for (const value of [2, 3, 4, 5]) await tsctl(`put a ${value}`)
+  for (const value of [2, 3, 4, 5]) await inProd(`put a ${value}`)
 }
 
 /** Returns a clock that skips the pauses between two reads of the backup. */
@@ -67,8 +67,8 @@ function pollingClock(onPause: () => Promise<unknown>): Clock {
 
 test('defrag --compact asks about a stopped backup, unless it has --yes', async () => {
   await fallBehind({ ageMs: 3_600_000 })
-  expect(await tsctl('defrag --compact 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
-  expect(await tsctl('defrag --compact 0 --yes', typing('n'))).toMatchObject({
+  expect(await inProd('defrag --compact 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
+  expect(await inProd('defrag --compact 0 --yes', typing('n'))).toMatchObject({
     stdout: expect.stringMatching(/^compacted revision 6\nFinished/),
     stderr: expect.stringContaining('lacks revisions 3 to 6'),
   })
@@ -81,10 +81,10 @@ test.each([
 ])('without a terminal, `%s` needs --yes to pass the backup', async (line, safeLine) => {
   await fallBehind({ ageMs: 3_600_000 })
   const refusal = { code: 7, stdout: '', stderr: expect.stringContaining('add --yes') }
-  expect(await tsctl(line)).toEqual(refusal)
-  expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
-  expect(await tsctl(safeLine)).toMatchObject({ code: 0, stderr: '' })
-  expect((await tsctl(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
+  expect(await inProd(line)).toEqual(refusal)
+  expect((await inProd('get a --rev 3 --raw')).stdout).toBe('2')
+  expect(await inProd(safeLine)).toMatchObject({ code: 0, stderr: '' })
+  expect((await inProd(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
 })
 
 test.each([
@@ -97,9 +97,9 @@ test.each([
   await contexts.run(['context', 'use', 'prod'])
   const env = JSON.parse(JSON.stringify(variables).replace('URL', server.endpoint))
   const compact = (flags = '') =>
-    tsctl(`${line.replace('URL', server.endpoint)}${flags}`, { program: 'tsctl', env })
+    inProd(`${line.replace('URL', server.endpoint)}${flags}`, { program: 'tsctl', env })
   expect(await compact()).toMatchObject({ code: 7, stdout: '' })
-  expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
+  expect((await inProd('get a --rev 3 --raw')).stdout).toBe('2')
   expect((await compact(' --yes')).stdout).toMatch(/^compacted revision 6\n/)
 })
 
@@ -108,13 +108,13 @@ test('the backup of the default context does not count where its guards do not',
   await contexts.run(['context', 'use', 'prod'])
   await contexts.run(['context', 'set', 'admin', '--endpoints', server.endpoint])
   await using other = await startEmbedded({ storage: 'memory' })
-  await tsctl(`put a 1 --endpoints ${other.endpoint}`, { program: 'tsctl' })
+  await inProd(`put a 1 --endpoints ${other.endpoint}`, { program: 'tsctl' })
   for (const [line, program] of [
     [`compaction 2 --endpoints ${other.endpoint}`, 'tsctl'],
     [`compaction 4 --endpoints ${server.endpoint}`, 'etcdctl'],
     ['compaction 5 --context admin', 'tsctl'],
   ] as const)
-    expect(await tsctl(line, { program })).toMatchObject({ code: 0, stderr: '' })
+    expect(await inProd(line, { program })).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('only a compaction that removes what a stopped backup lacks warns and asks', async () => {
@@ -123,18 +123,18 @@ test('only a compaction that removes what a stopped backup lacks warns and asks'
     code: 0,
     stderr: expect.stringMatching(RegExp(`lacks ${revisions}, [^?]*$`)),
   })
-  expect(await tsctl('compaction --keep 4', typing('n'))).toMatchObject({ code: 0, stderr: '' })
-  expect(await tsctl('compaction --keep 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
-  expect(await tsctl('compaction 3 --yes')).toMatchObject(warned('revision 3'))
+  expect(await inProd('compaction --keep 4', typing('n'))).toMatchObject({ code: 0, stderr: '' })
+  expect(await inProd('compaction --keep 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
+  expect(await inProd('compaction 3 --yes')).toMatchObject(warned('revision 3'))
   expect(
-    await tsctl('compaction 4', { program: 'etcdctl', env: { TSCTL_CONTEXT: 'prod' } }),
+    await inProd('compaction 4', { program: 'etcdctl', env: { TSCTL_CONTEXT: 'prod' } }),
   ).toMatchObject(warned('revisions 3 to 4'))
-  expect(await tsctl('compaction --keep 1 --yes', typing('n'))).toMatchObject(
+  expect(await inProd('compaction --keep 1 --yes', typing('n'))).toMatchObject(
     warned('revisions 3 to 5'),
   )
-  expect((await tsctl('compaction --keep 0', typing('y'))).stdout).toBe('compacted revision 6\n')
+  expect((await inProd('compaction --keep 0', typing('y'))).stdout).toBe('compacted revision 6\n')
   for (const line of ['compaction --keep 0', 'compaction 7', 'compaction 99'])
-    expect((await tsctl(line)).stderr).not.toContain('backup')
+    expect((await inProd(line)).stderr).not.toContain('backup')
 })
 
 test('the compaction of `check` warns too', async () => {
@@ -150,7 +150,7 @@ test('the compaction of `check` warns too', async () => {
 
 test('a backup that seems current stops the compaction if it does not catch up', async () => {
   await fallBehind({ ageMs: 0 })
-  const result = await tsctl('compaction --keep 0', { clock: pollingClock(async () => {}) })
+  const result = await inProd('compaction --keep 0', { clock: pollingClock(async () => {}) })
   expect(result).toMatchObject({ code: 7, stderr: expect.stringContaining('revisions 3 to 6') })
 })
 
@@ -161,7 +161,7 @@ test('an agent that is a moment behind causes no warning', async () => {
   await fallBehind({ ageMs: 0 })
   await laterBackup.follow(() => now)
   const catchUp = () => cp(later, folder, { recursive: true })
-  expect(await tsctl('compaction --keep 0', { clock: pollingClock(catchUp) })).toEqual({
+  expect(await inProd('compaction --keep 0', { clock: pollingClock(catchUp) })).toEqual({
     code: 0,
     stdout: 'compacted revision 6\n',
     stderr: '',
@@ -171,10 +171,10 @@ test('an agent that is a moment behind causes no warning', async () => {
 test('a backup that is missing, or does not respond, needs --yes', async () => {
   await rm(folder, { recursive: true })
   const warned = (cause: string) => ({ code: 0, stderr: expect.stringContaining(cause) })
-  expect((await tsctl('compaction --keep 0')).code).toBe(7)
-  expect(await tsctl('compaction --keep 0 --yes')).toMatchObject(warned('cannot be read'))
+  expect((await inProd('compaction --keep 0')).code).toBe(7)
+  expect(await inProd('compaction --keep 0 --yes')).toMatchObject(warned('cannot be read'))
 
-  await tsctl('put a 2')
+  await inProd('put a 2')
   // The timeout expires when the read begins to hang.
   const timeouts = new Set<() => void>()
   const after: Clock['after'] = (delayMs, callback) => {
@@ -187,6 +187,6 @@ test('a backup that is missing, or does not respond, needs --yes', async () => {
     return new Promise(() => {})
   }
   const files = { ...systemFiles, stat: hang }
-  const result = await tsctl('compaction --keep 0 --yes', { files, clock: { ...clock, after } })
+  const result = await inProd('compaction --keep 0 --yes', { files, clock: { ...clock, after } })
   expect(result).toMatchObject(warned('could not be read in time'))
 })

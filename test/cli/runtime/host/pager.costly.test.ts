@@ -2,21 +2,19 @@
 // messages that are printed while it is open.
 import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../../src/cli/runtime/host/pager.js'
 import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { usePlatform } from '../../../support/programs/other-systems.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   await run(['put', 'a/b', 'c'], { env, connection: 'real' })
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /**
  * Runs a command with a pager that saves its input. `paged` in the result is that input, or empty

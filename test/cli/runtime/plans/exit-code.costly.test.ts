@@ -1,19 +1,14 @@
 // Tests the exit codes of `rollback`, `copy` and `import`, and that the advice for leased keys
 // says when it would delete a lock.
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import { run } from '../../../support/cli/run.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
 let caseCount = 0
 
-const tsctl = (line: string, stdin = '') =>
-  run(line.split(' '), { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real', stdin })
+const tsctl = createTsctl({ server })
 
 /**
  * Runs `setup`, and returns a function that runs a command. In both, `P` is a new prefix, `LEASE` a
@@ -22,8 +17,8 @@ const tsctl = (line: string, stdin = '') =>
  */
 async function prepare(setup: string) {
   const prefix = `/${++caseCount}`
-  const [, lease] = `${(await tsctl('lease grant 3600')).stdout}`.split(' ')
-  const { revision } = JSON.parse(`${(await tsctl('get x -w json')).stdout}`).header
+  const [, lease] = (await tsctl('lease grant 3600')).stdout.split(' ')
+  const { revision } = JSON.parse((await tsctl('get x -w json')).stdout).header
   const expand = (line: string): string =>
     line
       .replaceAll(/\bP\b/g, prefix)
@@ -31,7 +26,7 @@ async function prepare(setup: string) {
       .replace('LEASE', `--lease=${lease}`)
       .replaceAll(/@(\d)/g, (_, count) => String(revision + Number(count)))
   for (const line of setup.split('; ')) expect((await tsctl(expand(line))).code).toBe(0)
-  return (line: string) => tsctl(expand(line), '{"a": 1}')
+  return (line: string) => tsctl(expand(line), { stdin: '{"a": 1}' })
 }
 
 const compacted = 'put P/a 1; del P/a; put P/b 1; compaction @3'
@@ -60,7 +55,7 @@ test.each<[setup: string, line: string, dryRun: number, applied: number]>([
   const dryRun = await command(`${line} --exit-code --dry-run`)
   const applied = await command(`${line} --exit-code`)
   expect([dryRun.code, applied.code], applied.stderr).toEqual(codes)
-  expect(`${applied.stdout}`).toMatch(/^(\d+ written|nothing to change)/)
+  expect(applied.stdout).toMatch(/^(\d+ written|nothing to change)/)
 })
 
 const leasedSource = 'put P/x/a 1; put P/x/s 1 LEASE'
@@ -103,7 +98,7 @@ test.each<[setup: string, line: string, code: number, keys: string]>([
     const result = await command(`${line} ${flags}`)
     expect(result.code, result.stderr).toBe(code)
     const { stdout } = await command('get P/ --prefix')
-    expect(`${stdout}`.replaceAll(/^\/\d+\/(.*)\n(.*)\n/gm, '$1=$2 ').trim()).toBe(keys)
+    expect(stdout.replaceAll(/^\/\d+\/(.*)\n(.*)\n/gm, '$1=$2 ').trim()).toBe(keys)
   }
 })
 

@@ -1,25 +1,21 @@
 // Tests a bulk change that receives a signal in a script, where no stream is a terminal.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { formatNumber } from '../../../../src/platform/plural.js'
 import { beforeWrites } from '../../../support/cli/before-writes.js'
 import { type LiveRun, liveRun } from '../../../support/cli/live-run.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server[Symbol.asyncDispose]())
+const server = suiteServer()
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 /** These keys need more transactions than can be in flight. */
 const total = 3000
 const lines = Array.from({ length: total }, (_, at) => `{"key":"k${at}","value":"v"}\n`).join('')
 
 const countKeys = async (prefix: string): Promise<number> =>
-  Number((await tsctl('get', prefix, '--prefix', '--count-only')).slice('0 | '.length))
+  Number((await tsctl.summary('get', prefix, '--prefix', '--count-only')).slice('0 | '.length))
 
 /** Runs a command. `signal` arrives when the first transaction that writes is being sent. */
 async function runWithSignal(args: readonly string[], signal?: NodeJS.Signals) {
@@ -36,7 +32,7 @@ test.each([
   { line: 'copy old/ new/', signal: 'SIGINT', prefix: 'new/' },
   { line: 'del old/ --prefix --where value=v --yes', signal: 'SIGTERM', prefix: 'old/' },
 ] as const)('$line says how far it got before $signal', async ({ line, signal, prefix }) => {
-  await tsctl('del', 'new/', '--prefix', '--yes')
+  await tsctl('del new/ --prefix --yes')
   await runWithSignal(['import', '-', '--to-prefix', 'old/'])
   const countBefore = await countKeys(prefix)
   const countChanged = async () => Math.abs((await countKeys(prefix)) - countBefore)

@@ -10,19 +10,17 @@
 //     live      -         old*
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
-import { type RunOptions, run } from '../../../support/cli/run.js'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let cluster: BackedUpCluster
-let other: EmbeddedServer
+const cluster = suiteResource(() => startBackedUpCluster())
+const other = suiteServer()
 let sourceRevision = 0
 
 /** These IDs are the same number after `JSON.parse`. A client may also choose a negative one. */
@@ -31,17 +29,15 @@ const targetLease = '9'
 
 const file = (name: string): string => path.join(cluster.dir, name)
 
-async function cli(line: string, options: RunOptions = {}) {
-  const env = { ETCDCTL_ENDPOINTS: cluster.endpoint, XDG_STATE_HOME: cluster.dir, NO_COLOR: '1' }
-  const args = line.split(' ').map((arg) =>
-    arg
-      .replace(/^FILES\//, `${cluster.dir}/`)
-      .replace('REVISION', String(sourceRevision))
-      .replace('OTHER', `http://${other.endpoint}`),
-  )
-  const { code, stdout, stderr } = await run(args, { env, connection: 'real', ...options })
-  return { code, stdout: String(stdout), stderr }
-}
+const tsctl = createTsctl(() => ({
+  server: cluster,
+  env: { XDG_STATE_HOME: cluster.dir, NO_COLOR: '1' },
+  placeholders: {
+    FILES: cluster.dir,
+    REVISION: `${sourceRevision}`,
+    OTHER: `http://${other.endpoint}`,
+  },
+}))
 
 async function putSource(prefix: string): Promise<void> {
   await cluster.put(`${prefix}/plain`, 'new')
@@ -75,14 +71,14 @@ const settingsFiles = {
 
 async function writeSourceFiles(): Promise<void> {
   const save = async (name: string, line: string): Promise<string> => {
-    const { stdout } = await cli(line)
+    const { stdout } = await tsctl(line)
     await writeFile(file(name), stdout)
     return stdout
   }
-  await cli('snapshot save FILES/snapshot.db')
+  await tsctl('snapshot save FILES/snapshot.db')
   await save('export.jsonl', 'export /app/k')
   await save('export.yaml', 'export /app/k --format yaml')
-  await cli('export /app/k --to-dir FILES/export')
+  await tsctl('export /app/k --to-dir FILES/export')
   const json = await save('get.json', 'get k/ --prefix -w json')
   await writeFile(file('gateway.json'), json.replace(/:(-?\d+)/g, ':"$1"'))
   const jsonl = await save('get.jsonl', 'get k/ --prefix -w jsonl')
@@ -97,18 +93,12 @@ async function writeSourceFiles(): Promise<void> {
 }
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
-  other = await startEmbedded({ storage: 'memory' })
   for (const ID of [lockLease, negativeLease, targetLease])
     await cluster.connection.lease.leaseGrant({ ID, TTL: '3600' })
   await cluster.record(() => Promise.all(['k', '/app/k'].map(putSource)))
   sourceRevision = await cluster.revision()
   await writeSourceFiles()
-  await cli('copy /app/k --to OTHER --leases renew')
-})
-afterAll(async () => {
-  await other[Symbol.asyncDispose]()
-  await cluster[Symbol.asyncDispose]()
+  await tsctl('copy /app/k --to OTHER --leases renew')
 })
 beforeEach(resetTarget)
 
@@ -165,16 +155,16 @@ describe.each([
     const line = `${template.replace('SELF', `http://${cluster.endpoint}`)} --prune --yes`
     // The preview and --leases drop hardly depend on the source, so every third source has them.
     const isSampled = expected.lines.indexOf(template) % repetitions({ always: 3, all: 1 }) === 0
-    const preview = isSampled ? await cli(`${line} --dry-run`) : undefined
+    const preview = isSampled ? await tsctl(`${line} --dry-run`) : undefined
     expect(await dump()).toBe(untouched)
-    const { code, stderr } = await cli(line)
+    const { code, stderr } = await tsctl(line)
     expect([code, await dump()], stderr).toEqual([7, expected.kept])
     expect(stderr).toContain(expected.skipped)
     expect(stderr).toContain('1 key has a lease and is not deleted')
     if (preview === undefined) return
     expect(preview.stdout).not.toMatch(/held|live|lock/)
     expect(preview.stderr).toBe(stderr.replace(/^Error: .*--leases skip.*\n/m, ''))
-    const dropping = await cli(`${line} --leases drop`)
+    const dropping = await tsctl(`${line} --leases drop`)
     expect([dropping.code, await dump()]).toEqual([0, expected.dropped])
     expect(dropping.stderr).toMatch(/taken off .*: \/app\/k\/held/)
   })
@@ -193,28 +183,28 @@ test.each([
   await resetTarget()
   const changes = `${source + 1}-${await cluster.revision()}`
   const line = flags.replace('CHANGES', changes).replace('SOURCE', String(source))
-  const { code, stderr } = await cli(`rollback /app/k ${line} --yes`)
+  const { code, stderr } = await tsctl(`rollback /app/k ${line} --yes`)
   expect([code, await dump()]).toEqual([flags.includes('--leases') ? 0 : 7, expected])
   expect(/ha(s|ve) a lease and (is|are) skipped/.test(stderr)).toBe(!flags.includes('--leases'))
 })
 
 test('a move leaves a key at its old name if either name has a lease', async () => {
   await putSource('/app/from')
-  const { code, stderr } = await cli('copy /app/from /app/k --move --yes')
+  const { code, stderr } = await tsctl('copy /app/from /app/k --move --yes')
   expect([code, stderr]).toEqual([7, expect.stringContaining('3 keys have a lease')])
   expect(await dump('/app/from/')).toBe('held=new lock=new* shared=new*')
   expect(await dump()).toBe('extra=old held=old* live=old* plain=new shared=old')
 })
 
 test('without --prune, only a key that it would delete is reported as kept', async () => {
-  expect((await cli('copy k /app/k')).stderr).toContain('1 key is not in the source and is kept')
+  expect((await tsctl('copy k /app/k')).stderr).toContain('1 key is not in the source and is kept')
 })
 
 test('diff lists the keys that a plan changes and those that it skips', async () => {
   const sides = '/app/k --to FILES/get.json --file-prefix /app'
-  const keysOf = async (line: string) => (await cli(line)).stdout.match(/\w+$/gm)?.join(' ')
+  const keysOf = async (line: string) => (await tsctl(line)).stdout.match(/\w+$/gm)?.join(' ')
   expect(await keysOf(`diff ${sides} --keys-only`)).toBe('extra held live lock plain shared')
-  await cli('import FILES/get.json --to-prefix /app --prune --yes')
+  await tsctl('import FILES/get.json --to-prefix /app --prune --yes')
   expect(await keysOf(`diff ${sides} --keys-only`)).toBe('held live lock shared')
 })
 
@@ -227,7 +217,7 @@ test.each([
   const authStatus = () =>
     cluster.put(`/app/k/${name}`, value, targetLease).then(() => real.auth.authStatus())
   const connection = () => ({ ...real, auth: { authStatus }, close: async () => {} })
-  const { code, stderr } = await cli('copy k /app/k --prune --yes', { connection })
+  const { code, stderr } = await tsctl('copy k /app/k --prune --yes', { connection })
   expect([code, stderr]).toEqual([7, expect.stringContaining(`and skipped: /app/k/${name}`)])
   expect(await dump()).toContain(`${name}=${value}*`)
 })
@@ -237,10 +227,10 @@ test.each([
   'copy k/lock /app/k/lock --leases keep',
   'copy k /app/k --prune --leases drop',
 ])('the printed undo of `%s` restores every key and lease', async (line) => {
-  const { stderr } = await cli(`${line} --yes`, { terminal: { columns: 120 } })
+  const { stderr } = await tsctl(`${line} --yes`, { terminal: { columns: 120 } })
   expect(await dump()).not.toBe(untouched)
   const [, undo = ''] = /undo: tsctl --endpoints \S+ (.*)/.exec(stderr) ?? []
-  await cli(`${undo} --yes`)
+  await tsctl(`${undo} --yes`)
   expect(await dump()).toBe(untouched)
 })
 
@@ -248,7 +238,7 @@ test('--leases renew grants one lease for each 64-bit ID of JSON Lines', async (
   const lines = [lockLease, lockLease, nearLease].map(
     (id, index) => `{"key":"/app/n/${index}","value":"","lease":${id},"ttl":600}`,
   )
-  await cli('import - --leases renew', { stdin: lines.join('\n') })
+  await tsctl('import - --leases renew', { stdin: lines.join('\n') })
   const { kvs } = await cluster.connection.kv.range(prefixRange(Buffer.from('/app/n/')))
   const leases = kvs.map(({ lease }) => lease)
   expect(leases.map((lease) => leases.indexOf(lease))).toEqual([0, 0, 2])
@@ -264,7 +254,7 @@ test.each([
     'line 2: the field "lease"',
   ],
 ])('`%s` writes nothing if a lease is unusable: %s', async (line, stdin, message) => {
-  expect(await cli(line, { stdin })).toMatchObject({
+  expect(await tsctl(line, { stdin })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(message),
   })
@@ -290,20 +280,20 @@ test.each([
   await cluster.delete('/app/', '/app0')
   for (const key of ['from/plain', 'from/held', 'k/plain', 'k/held'])
     await cluster.put(`/app/${key}`, 'new')
-  await writeFile(file('from.jsonl'), (await cli('export /app/from')).stdout)
+  await writeFile(file('from.jsonl'), (await tsctl('export /app/from')).stdout)
   const line = `${template.replace('SOURCE', String(await cluster.revision()))} --prune`
   await cluster.put('/app/k/live', 'old', targetLease)
   for (const flags of ['--yes', '--yes --exit-code', '--yes --leases skip --exit-code']) {
     await cluster.put('/app/k/extra', 'old')
-    const { code, stderr } = await cli(`${line} ${flags}`)
+    const { code, stderr } = await tsctl(`${line} ${flags}`)
     expect([code, await dump()], stderr).toEqual([0, 'held=new live=old* plain=new'])
   }
-  expect((await cli(`${line} --dry-run --exit-code`)).code).toBe(0)
+  expect((await tsctl(`${line} --dry-run --exit-code`)).code).toBe(0)
 })
 
 test('`rollback --changes` fails if it keeps a leased key that those revisions created', async () => {
   await cluster.put('/app/k/new', 'new', targetLease)
-  expect((await cli(`rollback --changes ${await cluster.revision()} --yes`)).code).toBe(7)
+  expect((await tsctl(`rollback --changes ${await cluster.revision()} --yes`)).code).toBe(7)
   expect(await dump()).toContain('new=new*')
 })
 
@@ -316,8 +306,8 @@ describe('a key that keeps its value', () => {
     for (const name of ['lost', 'renewed', 'same'])
       await cluster.put(`/app/k/${name}`, 'v', lockLease)
     revision = await cluster.revision()
-    await cli('snapshot save FILES/leases.db')
-    await writeFile(file('leases.jsonl'), (await cli('export /app/k')).stdout)
+    await tsctl('snapshot save FILES/leases.db')
+    await writeFile(file('leases.jsonl'), (await tsctl('export /app/k')).stdout)
     await cluster.put('/app/k/lost', 'v')
     for (const name of ['gained', 'renewed']) await cluster.put(`/app/k/${name}`, 'v', targetLease)
   })
@@ -338,13 +328,13 @@ describe('a key that keeps its value', () => {
       const line = `rollback /app/k ${flags} --yes`
         .replace('BEFORE', `${revision}`)
         .replace('CHANGES', `${revision + 1}-${revision + 3}`)
-      expect([(await cli(line)).code, await dump()]).toEqual([code, expected])
-      expect(await cli(line)).toMatchObject({ code, stdout: 'nothing to change\n' })
+      expect([(await tsctl(line)).code, await dump()]).toEqual([code, expected])
+      expect(await tsctl(line)).toMatchObject({ code, stdout: 'nothing to change\n' })
     },
   )
 
   test('the preview lists it', async () => {
-    const { stdout } = await cli(
+    const { stdout } = await tsctl(
       `rollback /app/k --from ${revision} --leases keep --dry-run --diff`,
     )
     expect(stdout.match(/^~ \S+/gm)).toEqual(['~ /app/k/gained', '~ /app/k/lost'])
@@ -355,6 +345,6 @@ describe('a key that keeps its value', () => {
     'copy /app/k --from FILES/leases.db --leases renew',
     'import FILES/leases.jsonl --leases renew',
   ])('`%s` compares only values', async (line) => {
-    expect([(await cli(line)).code, await dump()]).toEqual([0, changed])
+    expect([(await tsctl(line)).code, await dump()]).toEqual([0, changed])
   })
 })

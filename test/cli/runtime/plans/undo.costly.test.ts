@@ -6,7 +6,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -33,11 +33,8 @@ afterAll(async () => {
   await rm(folder, { recursive: true })
 })
 
-async function tsctl(args: readonly string[], more: Record<string, string> = {}) {
-  const terminal = { columns: 80 }
-  const result = await run(args, { connection: 'real', env: { ...env, ...more }, terminal })
-  return { ...result, text: result.stdout.toString() }
-}
+const terminal = { columns: 80 }
+const tsctl = createTsctl({ env, terminal })
 
 async function allKeys(context: 'here' | 'there'): Promise<string> {
   const { kvs } = await withMember({ here, there }[context], ({ kv }) => kv.range(everything))
@@ -73,17 +70,17 @@ test.each<[string, () => string[]]>([
   async (what, args) => {
     for (const server of [here, there])
       await withMember(server, ({ kv }) => kv.deleteRange(everything))
-    await tsctl([...contextFlag('there'), ...seed])
-    await tsctl([...contextFlag('here'), 'put', 'app/c', '3'])
+    await tsctl(contextFlag('there'), ...seed)
+    await tsctl(contextFlag('here'), 'put', 'app/c', '3')
     const before = [await allKeys('here'), await allKeys('there')]
     // The undo needs the saved values only after a compaction, which is the harder case.
     const always = what === 'copy' ? [false, true] : [true]
     for (const isCompacted of repetitions({ always, all: [false, true] })) {
-      const done = await tsctl(args(), { EDITOR: 'sed -i.old s/1/5/' })
+      const done = await tsctl(args(), { env: { EDITOR: 'sed -i.old s/1/5/' } })
       expect(done.stderr).not.toContain('Error')
       expect(await allKeys('there')).not.toBe(before[1])
-      if (isCompacted) await tsctl([...contextFlag('there'), 'compaction', '--keep', '0'])
-      const undone = await tsctl([...shellArgs(undoCommandOf(done)), '--yes'])
+      if (isCompacted) await tsctl(contextFlag('there'), 'compaction', '--keep', '0')
+      const undone = await tsctl(shellArgs(undoCommandOf(done)), '--yes')
       expect(`${undone.code}: ${undone.stderr}`).toMatch(/^0: /)
       expect([await allKeys('here'), await allKeys('there')]).toEqual(before)
     }
@@ -97,24 +94,24 @@ test.each([
   ['app/a\x1bb', ['app/']],
   ['@scope', []],
 ])('the undo for %j names a prefix that sh and PowerShell read alike', async (prefix, expected) => {
-  const done = await tsctl(['import', `${folder}/new.json`, '--to-prefix', prefix])
+  const done = await tsctl('import', `${folder}/new.json`, '--to-prefix', prefix)
   const args = shellArgs(undoCommandOf(done))
   expect(args.slice(3, -4)).toEqual(expected)
-  expect((await tsctl([...args, '--yes'])).text).toContain('0 written, 2 deleted')
+  expect((await tsctl(args, '--yes')).stdout).toContain('0 written, 2 deleted')
 })
 
 test('old values that an earlier version saved for a URL with a password are found', async () => {
   const state = { XDG_STATE_HOME: `${folder}/earlier` }
   await tsctl(seed)
   const before = await allKeys('here')
-  const done = await tsctl(['del', 'app/', '--prefix'], state)
+  const done = await tsctl('del app/ --prefix', { env: state })
   const [name = ''] = readdirSync(`${folder}/earlier/tsctl`)
   const file = `${folder}/earlier/tsctl/${name}`
   const text = await readFile(file, 'utf8')
   expect(text).toContain('{"endpoints":["')
   await writeFile(file, text.replace('{"endpoints":["', '$&root:p@w@'))
-  await tsctl(['compaction', '--keep', '0'])
-  expect(await tsctl([...shellArgs(undoCommandOf(done)), '--yes'], state)).toMatchObject({
+  await tsctl('compaction --keep 0')
+  expect(await tsctl(shellArgs(undoCommandOf(done)), '--yes', { env: state })).toMatchObject({
     code: 0,
   })
   expect(await allKeys('here')).toEqual(before)
@@ -124,7 +121,7 @@ test('saved old values are readable only by the owner and are deleted after a we
   const old = `undo-${Date.now() - 8 * 24 * 3600 * 1000}-1-2-3.jsonl`
   await writeFile(path.join(undoDir, old), '')
   await tsctl(seed)
-  await tsctl(['del', 'app/', '--prefix'])
+  await tsctl('del app/ --prefix')
   const names = readdirSync(undoDir)
   expect(names).not.toContain(old)
   expect(new Set(names.map((name) => statSync(path.join(undoDir, name)).mode & 0o777))).toEqual(
@@ -134,8 +131,8 @@ test('saved old values are readable only by the owner and are deleted after a we
 
 test('a command still succeeds, with a warning, if the old values cannot be saved', async () => {
   await tsctl(seed)
-  const result = await tsctl(['del', 'app/', '--prefix'], { XDG_STATE_HOME: '/dev/null' })
-  expect(result).toMatchObject({ code: 0, text: '2\n' })
+  const result = await tsctl('del app/ --prefix', { env: { XDG_STATE_HOME: '/dev/null' } })
+  expect(result).toMatchObject({ code: 0, stdout: '2\n' })
   expect(result.stderr.replaceAll('\n  ', ' ')).toMatch(
     /^Warning: the old values could not be saved locally \(.*\): the undo works only until the next compaction/m,
   )
@@ -151,15 +148,18 @@ describe('an undo command that is pasted after a restore', () => {
    */
   async function restoreAfter(change: string, laterWrite: string) {
     const server = await startEmbedded({ storage: 'memory' })
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint, EDITOR: 'sed -i.old s/1/5/' }
-    const cli = (line: string | string[]) =>
-      tsctl(Array.isArray(line) ? line : line.replace('FOLDER', folder).split(' '), env)
-    await cli(seed)
-    const undo = [...shellArgs(undoCommandOf(await cli(change))), '--yes']
+    const tsctl = createTsctl({
+      server,
+      env: { ...env, EDITOR: 'sed -i.old s/1/5/' },
+      placeholders: { FOLDER: folder },
+      terminal,
+    })
+    await tsctl(seed)
+    const undo = [...shellArgs(undoCommandOf(await tsctl(change))), '--yes']
     await server.restart()
-    await cli(seed)
-    await cli(laterWrite)
-    return { cli, undo, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
+    await tsctl(seed)
+    await tsctl(laterWrite)
+    return { tsctl, undo, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
   }
 
   const always = ['del app/ --prefix', 'copy old app --move --yes']
@@ -168,30 +168,30 @@ describe('an undo command that is pasted after a restore', () => {
     'does not revert the write that took the revision of `%s`',
     async (change) => {
       await using scene = await restoreAfter(change, 'put app/a other')
-      const { cli, undo } = scene
-      const state = (await cli('get app/ --prefix -w json')).text
+      const { tsctl, undo } = scene
+      const state = (await tsctl('get app/ --prefix -w json')).stdout
       for (const isCompacted of [false, true]) {
-        if (isCompacted) await cli('compaction --keep 0')
-        const { code, stderr } = await cli(undo)
+        if (isCompacted) await tsctl('compaction --keep 0')
+        const { code, stderr } = await tsctl(undo)
         expect(stderr.replaceAll(/\s+/g, ' ')).toContain(
           'other changes than --fingerprint describes',
         )
         expect(code).toBe(1)
-        expect((await cli('get app/ --prefix -w json')).text).toBe(state)
+        expect((await tsctl('get app/ --prefix -w json')).stdout).toBe(state)
       }
     },
   )
 
   test('does not use the old values that a later command has saved', async () => {
     await using scene = await restoreAfter('edit app/a', 'del app/ --prefix')
-    await scene.cli('compaction --keep 0')
-    expect((await scene.cli(scene.undo)).code).toBe(1)
-    expect((await scene.cli('get app/ --prefix')).text).toBe('')
+    await scene.tsctl('compaction --keep 0')
+    expect((await scene.tsctl(scene.undo)).code).toBe(1)
+    expect((await scene.tsctl('get app/ --prefix')).stdout).toBe('')
   })
 })
 
 test('the undo of a move onto an equal value has the right fingerprint', async () => {
-  await tsctl(['txn', '--then', 'put from/a 1', '--then', 'put to/a 1'])
-  const done = await tsctl(['copy', 'from', 'to', '--move', '--yes'])
-  expect((await tsctl([...shellArgs(undoCommandOf(done)), '--yes'])).code).toBe(0)
+  await tsctl("txn --then 'put from/a 1' --then 'put to/a 1'")
+  const done = await tsctl('copy from to --move --yes')
+  expect((await tsctl(shellArgs(undoCommandOf(done)), '--yes')).code).toBe(0)
 })

@@ -4,23 +4,21 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/command-line/arguments/shell-quote.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { lastLine, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { binary, programArgv } from '../../../support/programs/program.js'
 import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  await liveTsctl(() => server)('put', 'app/a', '1')
+  await createTsctl({ server })('put app/a 1')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** A service that prints the signals that it receives, and exits with 9 after SIGTERM. */
 const service = (firstCommand: string): string[] => [

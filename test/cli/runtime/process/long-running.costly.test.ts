@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { describe, expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { programArgv } from '../../../support/programs/program.js'
@@ -13,25 +13,17 @@ import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let destination: EmbeddedServer
+const server = suiteServer()
+const destination = suiteServer({ config: { initialClusterToken: 'other' } })
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  destination = await startEmbedded({ storage: 'memory', config: { initialClusterToken: 'other' } })
-})
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await destination[Symbol.asyncDispose]()
-})
 
-const tsctl = liveTsctl(() => server)
+const tsctl = createTsctl({ server })
 
 const waitFor = (pattern: RegExp, ...args: string[]): Promise<true> =>
   eventually(`${args.join(' ')} prints ${pattern}`, async () => {
-    return pattern.test(await tsctl(...args)) || undefined
+    return pattern.test(await tsctl.summary(args)) || undefined
   })
 
 interface Scenario {
@@ -48,7 +40,7 @@ const job = ['--', 'sh', '-c', 'exec 2>&-; while kill -0 $PPID; do sleep 0.1; do
 const holder = (name: string, args: readonly string[]): Scenario => ({
   args,
   waitUntilWorking: () => waitFor(/\//, 'get', `${name}/`, '--prefix'),
-  checkStopped: async () => expect(await tsctl('get', `${name}/`, '--prefix')).toBe('0'),
+  checkStopped: async () => expect(await tsctl.summary('get', `${name}/`, '--prefix')).toBe('0'),
 })
 
 async function serving(name: string, logOutputs: string): Promise<Scenario> {
@@ -57,7 +49,7 @@ async function serving(name: string, logOutputs: string): Promise<Scenario> {
   const args = ['server', `--data-dir=${path.join(dir, name)}`, `--log-outputs=${logOutputs}`]
   args.push(`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`)
   args.push('--listen-peer-urls=http://127.0.0.1:0')
-  const put = () => liveTsctl(() => ({ endpoint: url }))('put', 'k', 'v')
+  const put = () => createTsctl({ server: url }).summary('put k v')
   return { args, waitUntilWorking: async () => expect(await put()).toBe('0 | OK') }
 }
 
@@ -71,10 +63,10 @@ const scenarios = {
       await waitFor(/^0 \| 1$/, 'del', name)
       await waitFor(/here/, 'get', name)
     },
-    checkStopped: async () => expect(await tsctl('get', name)).toBe('0'),
+    checkStopped: async () => expect(await tsctl.summary('get', name)).toBe('0'),
   }),
   async 'lease keep-alive'() {
-    const id = (await tsctl('lease', 'grant', '9')).split(' ')[3] ?? ''
+    const id = (await tsctl.summary('lease grant 9')).split(' ')[3] ?? ''
     const waitForRemaining = (seconds: RegExp) => waitFor(seconds, 'lease', 'timetolive', id)
     await waitForRemaining(/remaining\([1-7]s/)
     return {
@@ -95,7 +87,7 @@ const scenarios = {
     args: ['mirror', 'follow', `/${name}`, '--to', `http://${destination.endpoint}`],
     async waitUntilWorking() {
       await tsctl('put', `/${name}/k`, 'copied')
-      const get = () => liveTsctl(() => destination)('get', `/${name}/k`)
+      const get = () => createTsctl({ server: destination }).summary('get', `/${name}/k`)
       await eventually('the key is copied', async () => /copied/.test(await get()) || undefined)
     },
   }),

@@ -1,7 +1,7 @@
 // Tests what the supervisor does with the processes that a command has started, on real processes.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest'
+import { beforeAll, describe, expect, type TestContext, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/command-line/arguments/shell-quote.js'
 import { Supervisor } from '../../../../src/cli/runtime/process/supervisor.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
@@ -9,20 +9,18 @@ import { listProcesses } from '../../../../src/platform/process/process-list.js'
 import { processExists } from '../../../../src/platform/process/process-state.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  await liveTsctl(() => server)('put', 'app/a', '1')
+  await createTsctl({ server })('put app/a 1')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** Returns a command that prints its process ID, and runs until the test process has exited. */
 const worker = (trap = ''): string =>
@@ -112,7 +110,7 @@ describe.concurrent('the built program', needsLinux, () => {
       await terminal.waitFor(/typed yes;/)
       terminal.child.stdin.write('\x03')
       await terminal.waitFor(new RegExp(`Warning: waiting for .*${pid}`, 's'))
-      expect(await liveTsctl(() => server)('lock', 'terminal', '--wait=0', 'true')).toMatch(/^7/)
+      expect(await createTsctl({ server }).summary('lock terminal --wait=0 true')).toMatch(/^7/)
       terminal.child.stdin.write('\x03')
       await terminal.waitFor(/got TERM/)
       expect([await terminal.code, await terminal.isWorkerRunning()]).toEqual([255, false])
@@ -127,7 +125,7 @@ describe.concurrent('the built program', needsLinux, () => {
         [ $ETCD_WATCH_VALUE != '"last"' ] || exec ${worker('trap "echo got INT; exit" INT')}`
       const terminal = start(inTerminal(supervised('watch events --rev=1', script)), context)
       async function runEvent(value: string): Promise<number> {
-        await liveTsctl(() => server)('put', 'events', value)
+        await createTsctl({ server })('put events', value)
         return Number((await terminal.waitFor(new RegExp(`"${value}" in (\\d+);`)))[1])
       }
       const pid = await runEvent('first')

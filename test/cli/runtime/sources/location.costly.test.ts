@@ -20,6 +20,7 @@ import {
   startBackedUpCluster,
 } from '../../../support/backups/backed-up-cluster.js'
 import { liveRun } from '../../../support/cli/live-run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -111,11 +112,9 @@ const substitute = (arg: string): string =>
 
 const toArgs = (line: string): string[] => line.split(' ').map(substitute)
 
-async function cli(line: string, after: readonly string[] = []) {
-  const args = [...toArgs(line), ...after.map(substitute)]
-  const { code, stdout, stderr } = await contexts.run(args, { connection: 'real' })
-  return { code, stdout: String(stdout), stderr }
-}
+const tsctl = createTsctl(() => ({ env: contexts.env }))
+const runLine = (line: string, after: readonly string[] = []) =>
+  tsctl(toArgs(line), after.map(substitute))
 
 async function listKeys({ connection }: BackedUpCluster, prefix: string): Promise<string> {
   const { kvs } = await connection.kv.range(prefixRange(Buffer.from(prefix)))
@@ -144,9 +143,9 @@ contexts:
   await here.record(async () => undefined)
   const deps = { files: systemFiles, clock: systemClock, openBucket: () => expect.unreachable() }
   time = new Date((await openMoment(deps, { path: here.folder })).time ?? 0).toISOString()
-  await cli('snapshot save DIR/snapshot.db')
-  await cli('snapshot restore DIR/snapshot.db --data-dir DIR/member')
-  await writeFile(path.join(here.dir, 'export.jsonl'), (await cli('export /app')).stdout)
+  await runLine('snapshot save DIR/snapshot.db')
+  await runLine('snapshot restore DIR/snapshot.db --data-dir DIR/member')
+  await writeFile(path.join(here.dir, 'export.jsonl'), (await runLine('export /app')).stdout)
   await setState(here, 'present')
   await setState(there, 'remote')
 })
@@ -181,7 +180,7 @@ async function takeWritten(prefix: string): Promise<string> {
 }
 
 async function takeSaved(): Promise<string> {
-  const { stdout } = await cli('ls /app --from DIR/saved')
+  const { stdout } = await runLine('ls /app --from DIR/saved')
   await rm(path.join(here.dir, 'saved'), { recursive: true })
   return stdout
 }
@@ -261,7 +260,7 @@ describe.each(Object.entries(readers))('%s', (name, reader) => {
   const { line, accepts, readBack, prints } = reader
   test.each(samplesOfReader(name, reader))('$text', async (sample) => {
     const before = await revisions()
-    const { code, stdout, stderr } = await cli(`${line} ${sample.text}`, reader.after)
+    const { code, stdout, stderr } = await runLine(`${line} ${sample.text}`, reader.after)
     const after = await revisions()
     expect(code === 0, stderr).toBe(accepts(sample))
     if (code !== 0) return expect(after).toEqual(before)
@@ -336,7 +335,7 @@ const unwritableSamples = repetitions<readonly Sample[]>({
 
 test.each(unwritableSamples)('make-mirror $text is refused', async ({ text }) => {
   const before = await revisions()
-  expect((await cli(`make-mirror --prefix /app --dest-prefix /copy ${text}`)).code).not.toBe(0)
+  expect((await runLine(`make-mirror --prefix /app --dest-prefix /copy ${text}`)).code).not.toBe(0)
   expect(await revisions()).toEqual(before)
 })
 
@@ -367,12 +366,12 @@ describe('a copy onto its own prefix', () => {
   test.each(['', ' --from here', ' --from ALIAS', ' --to ALIAS', ' --from URL --to there'])(
     'is refused within one cluster:%s',
     async (flags) => {
-      expect((await cli(`copy /app${flags}`)).stderr).toContain('the prefixes overlap')
+      expect((await runLine(`copy /app${flags}`)).stderr).toContain('the prefixes overlap')
     },
   )
 
   test('is allowed from the URL of another cluster', async () => {
-    expect((await cli('copy /app --from URL')).code).toBe(0)
+    expect((await runLine('copy /app --from URL')).code).toBe(0)
     expect(await takeWritten('/app/')).toBe('/app/present,/app/remote')
   })
 })
@@ -381,7 +380,7 @@ describe('the guards of a context', () => {
   test('stop a deletion in the destination', async () => {
     await there.put('/copy/kept', '')
     const before = await revisions()
-    expect((await cli('copy /app /copy --prune --yes --to guarded')).code).toBe(7)
+    expect((await runLine('copy /app /copy --prune --yes --to guarded')).code).toBe(7)
     expect(await revisions()).toEqual(before)
   })
 
@@ -397,7 +396,7 @@ describe('the guards of a context', () => {
   })
 
   test('do not apply to a second cluster', async () => {
-    const { code, stderr } = await cli(
+    const { code, stderr } = await runLine(
       '--context viewer --endpoints URL copy /app /copy --to ALIAS',
     )
     expect(code, stderr).toBe(0)

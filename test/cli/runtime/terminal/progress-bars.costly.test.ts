@@ -1,23 +1,21 @@
 // Tests which commands show a progress bar, and that none draws it into its own output.
 import path from 'node:path'
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { showDelayMs } from '../../../../src/cli/runtime/terminal/progress-line.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
+const server = suiteServer()
 const dir = suiteDir()
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
   await stderrOf('import - --to-prefix app', { stdin: 'a: 1\nb: 2' })
   await stderrOf('snapshot save DIR/first.db')
   await stderrOf('export app --to-dir DIR/first')
 })
-afterAll(() => server[Symbol.asyncDispose]())
 
 /** Returns a clock on which all work is long: a repeating timer fires once, just before its end. */
 function createLongRunClock(): Clock {

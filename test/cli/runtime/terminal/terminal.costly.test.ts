@@ -5,23 +5,20 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { access, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { run } from '../../../support/cli/run.js'
+import { describe, expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 const ctrlS = '\x13'
 
-let server: EmbeddedServer
+const server = suiteServer()
+const tsctl = createTsctl({ server })
 const dir = suiteDir()
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-})
-afterAll(() => server?.[Symbol.asyncDispose]())
 
 /** Runs a shell command line in a pseudo-terminal. `$T` expands to the tsctl command. */
 function runInTerminal(line: string) {
@@ -100,10 +97,7 @@ describe('in a terminal', needsScript, () => {
     child.stdin.write(`\n${ctrlS}`)
     await eventually('the backup is there', async () => (await access(file)) ?? true)
     const isLockHeld = () =>
-      run(['get', 'stopped/', '--prefix', '--keys-only'], {
-        connection: 'real',
-        env: { ETCDCTL_ENDPOINTS: server.endpoint },
-      }).then(({ stdout }) => stdout.length > 0)
+      tsctl('get stopped/ --prefix --keys-only').then(({ stdout }) => stdout.length > 0)
     await eventually('the lock is held', async () => (await isLockHeld()) || undefined)
     expect(shown()).not.toContain('stopped/')
     // `script` forwards the signal.
