@@ -114,8 +114,8 @@ async function decideRun(line: Required<DeclaredLine>, deps: LineDeps) {
   const { argv, path, command, values, explicitFlags } = line
   const { host } = deps
   const strictness = decideStrictness(line, command, host)
-  checkFlagRules(line)
   checkEmptyValues(line)
+  checkFlagRules(line)
 
   const flags = withDefaults(line)
   const settings = await deps.loadSettings(line, command)

@@ -129,6 +129,7 @@ export const getCommand = defineCommand({
 
 async function preparePrinting(ctx: CommandContext, options: GetOptions): Promise<PrintKeys> {
   const { mode, refusal, request, valuesOnly } = options
+  // etcdctl reports a format that does not suit the flags only after the response.
   if (refusal !== undefined)
     return async (reader) => {
       for await (const _response of reader.read(request)) break
@@ -175,7 +176,7 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const isGrouped = line.explicitFlags.has('count-by')
   const sortedFlags = line.isDropIn ? flags : withTsctlOrder(flags, { isGrouped })
   const options = parseGetOptions(sortedFlags, args)
-  const { decode, exitCode, expectCount: expectedCount } = flags
+  const { exitCode, expectCount: expectedCount } = flags
   const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
   const raw = flags.raw || defaultValue !== undefined
   if (raw) checkRawFlags(line, args)
@@ -188,19 +189,19 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const { mode, refusal }: ChosenMode = raw
     ? { mode: 'raw' }
     : chooseMode({ ...options, hasRowFlags, isDropIn }, line.plan())
-  // etcdctl reports it after the response, and a fault of the plan comes first.
+  // A fault of the plan, such as an unknown format, is reported first.
   if (refusal !== undefined && !isDropIn && line.plan().refusal === undefined) throw refusal
   const isStaged = mode !== 'response' && mode !== 'raw'
   return {
     ...options,
     mode,
     refusal,
-    decode,
     exitCode,
     expectedCount,
     defaultValue,
     keyArgs: toKeyArgs(flags, args),
     isPrefix: flags.prefix === true,
+    showsValues: !(raw || flags.decode || flags.keysOnly || flags.countOnly),
     isBatched: isStaged && !(isDropIn || options.stream || options.hasRevisionFilter),
     countsKeys: mode === 'response' && expectedCount !== undefined,
   }

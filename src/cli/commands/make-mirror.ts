@@ -79,7 +79,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--dest-prefix <string>',
       'prefix that replaces --prefix in the destination',
-      optionalText,
+      emptyMeans('not given', anyPrefix),
       '',
     )
     .option('--no-dest-prefix', 'copy the keys without their prefix', false)

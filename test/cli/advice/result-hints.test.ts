@@ -35,6 +35,11 @@ test.each([
   expect(stderr.match(/^Hint: add --decode/gm) ?? []).toHaveLength(count)
 })
 
+test('--raw gets no such hint, even if a variable selects a table', async () => {
+  const env = { ETCDCTL_WRITE_OUT: 'table' }
+  expect((await tsctl('get /k/pod --raw', { terminal, env })).stderr).toBe('')
+})
+
 test.each([
   ['k/json', 'Hint: there is no such key, but "/k/json" exists\n'],
   // A script may have a terminal, and the lookup of another key would wait for a quorum.

@@ -24,7 +24,8 @@ export interface ReadOptions {
   snapshot: string | undefined
   /** The source to read instead of the server. */
   from?: SourceSpec
-  decode: boolean
+  /** Whether values are printed as they are stored, for a person to read. */
+  showsValues: boolean
   /** Whether `Findings.keyCount` is needed. It takes another pass over each response. */
   countsKeys: boolean
 }
@@ -71,10 +72,8 @@ export async function readKeys(ctx: CommandContext, options: ReadOptions, print:
   return { count, findings }
 }
 
-const showsStoredValues = (ctx: CommandContext, { request, decode }: ReadOptions): boolean =>
-  ctx.audience.gets('hint') &&
-  ctx.out.plan.columns.length === 0 &&
-  !(decode || ctx.globals.hex || request.keys_only || request.count_only)
+const showsStoredValues = (ctx: CommandContext, { showsValues }: ReadOptions): boolean =>
+  showsValues && ctx.audience.gets('hint') && ctx.out.plan.columns.length === 0 && !ctx.globals.hex
 
 /** Opens the source, and closes it after `use` has ended. */
 async function withSourceReader<T>(

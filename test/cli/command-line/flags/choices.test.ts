@@ -75,6 +75,16 @@ test('help adds the choices that a description lacks', () => {
   expect(options.map(describeOption)).toEqual(['how big (big, small)'])
 })
 
+test('a flag that takes a prefix declares that kind, so that a wildcard in it is refused', () => {
+  const prefixFlags = commands.flatMap(({ path, flags }) =>
+    flags
+      .filter(({ name, isBoolean }) => name.endsWith('prefix') && !isBoolean)
+      .map(({ name, parse }) => `${path} --${name}: ${parse.kind}`),
+  )
+  expect(prefixFlags).toContain('make-mirror --dest-prefix: prefix')
+  expect(prefixFlags.filter((it) => !it.endsWith(': prefix'))).toEqual([])
+})
+
 const conflicts = commands.flatMap(({ path, flags }) =>
   flags.flatMap(({ name, option }) => option.conflictsWith.map((it) => [path, name, it])),
 )
