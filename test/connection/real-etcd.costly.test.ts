@@ -3,32 +3,22 @@
 import { createHash } from 'node:crypto'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { bytes } from '../support/bytes.js'
 import {
   connected,
-  type Disposable,
   failure,
   onManualClock,
   untilUnreachable,
 } from '../support/clients/connecting.js'
 import { startCuttingProxy } from '../support/network/cutting-proxy.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
 import { installedVersion } from '../support/servers/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 describeWithEtcd('a connection to a real etcd', () => {
-  let etcd: RealEtcd
-  let connection: Disposable<Connection>
-
-  beforeAll(async () => {
-    etcd = await startRealEtcd()
-    connection = await connected(etcd.endpoint)
-  })
-  afterAll(async () => {
-    await connection?.close()
-    await etcd?.[Symbol.asyncDispose]()
-  })
+  const etcd = suiteResource(() => startRealEtcd())
+  const connection = suiteResource(() => connected(etcd.endpoint))
 
   test('binary keys and values round-trip unchanged', async () => {
     const key = Buffer.from([0, 255, 10, 0xc3])
@@ -233,20 +223,16 @@ describeWithEtcd('TLS to a real etcd', () => {
 })
 
 describeWithEtcd('users of a real etcd', () => {
-  let etcd: RealEtcd
+  const etcd = suiteResource(() => startRealEtcd({ flags: ['--auth-token-ttl=2'] }))
   const root = { name: 'root', password: 'secret' }
 
   beforeAll(async () => {
-    etcd = await startRealEtcd({ flags: ['--auth-token-ttl=2'] })
     await using connection = await connected(etcd.endpoint)
     await connection.auth.userAdd(root)
     await connection.auth.roleAdd({ name: 'root' })
     await connection.auth.userGrantRole({ user: 'root', role: 'root' })
     await connection.auth.userAdd({ name: 'guest', password: 'guest' })
     await connection.auth.authEnable()
-  })
-  afterAll(async () => {
-    await etcd?.[Symbol.asyncDispose]()
   })
 
   test('root has access, a guest is denied, and an anonymous client needs a user name', async () => {

@@ -3,7 +3,7 @@
 // servers, and executes every procedure twice in a row.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type LiveRun, liveRun } from '../support/cli/live-run.js'
-import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { readSteps } from '../support/mirror-guide.js'
 import { repetitions } from '../support/runner/repetitions.js'
@@ -28,7 +28,7 @@ describeOnServers('the procedures of the mirror guide', () => {
   let env: { XDG_CONFIG_HOME: string; XDG_STATE_HOME: string }
   const agents: LiveRun[] = []
 
-  const tsctl = (line: string) => run(line.split(' '), { connection: 'real', env })
+  const tsctl = createTsctl(() => ({ env }))
 
   beforeEach(async () => {
     const dir = testDir()
@@ -64,8 +64,8 @@ describeOnServers('the procedures of the mirror guide', () => {
         await agent.waitForOutput(/following the source/)
         continue
       }
-      const terminal = file === undefined && { terminal: { columns: 200 }, stdin: 'y\ny\n' }
-      const { code, shown } = await run(argv, { connection: 'real', env, ...terminal })
+      const terminal = file === undefined ? { terminal: { columns: 200 }, stdin: 'y\ny\n' } : {}
+      const { code, shown } = await tsctl(argv, terminal)
       expect(code, `${line}\n${shown}`).toBe(0)
       output += shown
     }
@@ -77,7 +77,7 @@ describeOnServers('the procedures of the mirror guide', () => {
   }
 
   const read = async (cluster: string): Promise<string> =>
-    `${(await tsctl(`--context ${cluster} get /app --prefix`)).stdout}`
+    (await tsctl(`--context ${cluster} get /app --prefix`)).stdout
 
   const checkLag = async (): Promise<number> =>
     (await tsctl('mirror status --to dr --max-lag 1h')).code

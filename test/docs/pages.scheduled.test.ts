@@ -2,7 +2,7 @@
 // lose a member. UPDATE_GOLDEN=1 writes the actual output into the pages.
 import { test } from 'vitest'
 import { startSyntheticBackup } from '../support/backups/synthetic-backup.js'
-import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { startProcessCluster } from '../support/servers/cluster.js'
 import { compareOrUpdate, inputsOf, pagesWithProd } from './page-examples.js'
@@ -15,12 +15,11 @@ test('the examples that use two clusters print what is shown', async () => {
   await using prod = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'], flags })
   const folder = testDir()
   const endpoints = prod.endpoints.join(',')
-  const tsctl = (...args: string[]) =>
-    run(args, { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
-  await tsctl('put', '/orders/1', 'two lamps')
-  await tsctl('put', '/orders/2', 'a chair')
+  const tsctl = createTsctl({ server: endpoints })
+  await tsctl("put /orders/1 'two lamps'")
+  await tsctl("put /orders/2 'a chair'")
   const backup = await startSyntheticBackup(folder, prod.endpoints[0] ?? '')
-  await tsctl('del', '/orders/', '--prefix')
+  await tsctl('del /orders/ --prefix')
   const deletedMs = Date.now() - 3_600_000
   await backup.follow((revision) => deletedMs - (revision === 4 ? 0 : 3_600_000))
   await prod.members[2]?.stop('SIGKILL')

@@ -16,8 +16,8 @@ import {
   describeOnBothServers,
   type ServerUnderTest,
 } from '../support/servers/both-servers.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { versionDifferences } from '../support/servers/version-differences.js'
 import { seededRandom } from '../support/values/seeded-random.js'
 
@@ -175,21 +175,17 @@ async function statusOf(
 }
 
 describe('well-formed requests with absurd fields', () => {
-  let server: EmbeddedServer
+  const server = suiteServer({ storage: 'disk' })
   let ground: ServerUnderTest & AsyncDisposable
   let fatalError: Error | undefined
   beforeAll(async () => {
-    server = await startEmbedded()
     // `failed` resolves with the error, and never rejects.
     void server.server.failed.then((error) => {
       fatalError = error
     })
     ground = await connectToServer(server.port)
   })
-  afterAll(async () => {
-    await ground?.[Symbol.asyncDispose]()
-    await server?.[Symbol.asyncDispose]()
-  })
+  afterAll(() => ground?.[Symbol.asyncDispose]())
 
   // Methods that block by design, or that would lock out later requests.
   const excludedMethods = /AuthEnable|Lock\/Lock|Campaign|Member(Add|Remove|Update)/

@@ -14,8 +14,9 @@ import {
   TokenClient,
 } from '../support/clients/token-client.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { seededRandom } from '../support/values/seeded-random.js'
 
 const callsPerSeed = repetitions({ always: 200, all: 300 })
@@ -34,14 +35,12 @@ const intervals = [
 type Call = { [M in Method]: readonly [method: M, fields: Fields<M>] }[Method]
 
 describeWithEtcd('users of the bundled server and users of a real etcd', () => {
-  let embedded: EmbeddedServer
-  let etcd: RealEtcd
+  const embedded = suiteServer({ storage: 'disk' })
+  const etcd = suiteResource(() => startRealEtcd())
   let ours: ServerUnderTest
   let theirs: ServerUnderTest
 
   beforeAll(async () => {
-    embedded = await startEmbedded()
-    etcd = await startRealEtcd()
     ours = new ServerUnderTest(embedded.port)
     theirs = new ServerUnderTest(etcd.port)
     for (const side of [ours, theirs]) {
@@ -52,8 +51,6 @@ describeWithEtcd('users of the bundled server and users of a real etcd', () => {
   afterAll(async () => {
     await ours?.client[Symbol.asyncDispose]()
     await theirs?.client[Symbol.asyncDispose]()
-    await embedded?.[Symbol.asyncDispose]()
-    await etcd?.[Symbol.asyncDispose]()
   })
 
   test.each(firstSeeds(repetitions({ always: 1, all: 6 })))(

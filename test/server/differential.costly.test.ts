@@ -1,12 +1,13 @@
 // Compares the bundled server with a real etcd. Both receive the same seeded random requests, one
 // at a time, and their responses must be equal. The bundled server implements etcd 3.7, while the
 // reference may be as old as 3.4; the known differences are listed only in version-differences.ts.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { connected, type Disposable } from '../support/clients/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { differByCheckOrder, responseDifferences } from '../support/servers/version-differences.js'
 import { seededRandom } from '../support/values/seeded-random.js'
 import { type KnownState, type RandomRequest, randomRequest } from './random-requests.js'
@@ -14,24 +15,11 @@ import { type KnownState, type RandomRequest, randomRequest } from './random-req
 const requestsPerSeed = repetitions({ always: 250, all: 400 })
 
 describeWithEtcd('the bundled server and a real etcd', () => {
-  let embedded: EmbeddedServer
-  let etcd: RealEtcd
-  let ours: Disposable<Connection>
-  let theirs: Disposable<Connection>
+  const embedded = suiteServer({ storage: 'disk' })
+  const etcd = suiteResource(() => startRealEtcd())
+  const ours = suiteResource(() => connected(embedded.endpoint))
+  const theirs = suiteResource(() => connected(etcd.endpoint))
   const known: KnownState = { revision: 1, compactRevision: -1, deletions: new Set() }
-
-  beforeAll(async () => {
-    embedded = await startEmbedded()
-    etcd = await startRealEtcd()
-    ours = await connected(embedded.endpoint)
-    theirs = await connected(etcd.endpoint)
-  })
-  afterAll(async () => {
-    await ours?.close()
-    await theirs?.close()
-    await embedded?.[Symbol.asyncDispose]()
-    await etcd?.[Symbol.asyncDispose]()
-  })
 
   test.each(firstSeeds(repetitions({ always: 1, all: 8 })))(
     'return the same responses (seed %i)',

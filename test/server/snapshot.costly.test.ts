@@ -5,8 +5,7 @@ import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFile, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Connection } from '../../src/connection/connect.js'
+import { beforeAll, expect, test } from 'vitest'
 import { snapshotHashKv } from '../../src/data/snapshot/checks/hashkv.js'
 import { snapshotStatus } from '../../src/data/snapshot/checks/status.js'
 import { restoreDefaults, restoreSnapshot } from '../../src/data/snapshot/member/restore.js'
@@ -14,21 +13,21 @@ import { systemFiles } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { run } from '../support/cli/run.js'
-import { connected, type Disposable } from '../support/clients/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../support/servers/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
 const deps = { files: systemFiles, log: silentLog }
 const keyCount = 500
-let server: EmbeddedServer
-let client: Disposable<Connection>
+const server = suiteServer({ storage: 'disk' })
+const client = suiteResource(() => connected(server.endpoint))
 const dir = suiteDir()
 
 beforeAll(async () => {
-  server = await startEmbedded()
-  client = await connected(server.endpoint)
   await client.lease.leaseGrant({ ID: '77', TTL: '6000' })
   const put = (at: number, round: number) => ({
     request_put: {
@@ -47,10 +46,6 @@ beforeAll(async () => {
   await client.kv.put({ key: Buffer.from('large'), value: Buffer.alloc(1_000_000) })
   await client.kv.deleteRange({ key: Buffer.from('key 1'), range_end: Buffer.from('key 2') })
   await client.kv.compact({ revision: '8', physical: true })
-})
-afterAll(async () => {
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
 })
 
 const env = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })

@@ -8,6 +8,7 @@ import { resolveServerConfig } from '../../src/server/config.js'
 import { createSystemPlatform } from '../../src/server/platform.js'
 import { startServer } from '../../src/server/server.js'
 import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { hashFiles } from '../support/disks/directory-contents.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { serverTlsFiles } from '../support/network/tls-fixture.js'
@@ -17,7 +18,7 @@ import { runTsctl, startServerProcess } from '../support/servers/server-process.
 import { createMember, puts } from '../support/storage/member-directory.js'
 
 const tlsConfig = { certFile: serverTlsFiles.cert, keyFile: serverTlsFiles.key }
-const tsctl = (...args: string[]) => run(args, { connection: 'real' })
+const tsctl = createTsctl()
 
 /** Starts a member, and stops it at its first read of the WAL until `resume` is called. */
 async function startUntilRead(scheme = 'http') {
@@ -56,7 +57,7 @@ test.for(['http', 'https'])(
   async (scheme) => {
     const { url, resume } = await startUntilRead(scheme)
     const ca = scheme === 'https' ? [`--cacert=${serverTlsFiles.ca}`] : []
-    const waiting = tsctl('get', 'k3', '--keys-only', `--endpoints=${url}`, ...ca)
+    const waiting = tsctl('get k3 --keys-only', `--endpoints=${url}`, ...ca)
     const config = { ...tlsConfig, listenClientUrls: [`${scheme}://127.0.0.1:0`] }
     await using other = await startEmbedded({ storage: 'memory', config })
     const flags = [
@@ -66,7 +67,7 @@ test.for(['http', 'https'])(
     ]
     expect(await runTsctl(['put', 'k', 'v', ...flags])).toMatchObject({ code: 0, stdout: 'OK\n' })
     await resume()
-    expect(`${(await waiting).stdout}`).toBe('k3\n\n')
+    expect((await waiting).stdout).toBe('k3\n\n')
   },
 )
 
@@ -115,14 +116,7 @@ test('a host name stands for its address in a new cluster, a join and a restore'
   await using first = await startEmbedded({
     config: { ...identity('a', a), initialCluster: `a=${byName(a)}` },
   })
-  await tsctl(
-    'member',
-    'add',
-    'b',
-    '--learner',
-    `--peer-urls=${b}`,
-    `--endpoints=${first.endpoint}`,
-  )
+  await tsctl('member add b --learner', `--peer-urls=${b}`, `--endpoints=${first.endpoint}`)
   const joining = { initialCluster: `a=${a},b=${byName(b)}`, initialClusterState: 'existing' }
   await using second = await startEmbedded({ config: { ...identity('b', b), ...joining } })
   expect(second.server.service.isLearner()).toBe(true)

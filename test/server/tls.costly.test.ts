@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
 import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
@@ -20,9 +21,9 @@ const files = { certFile: tlsFixture('server.crt'), keyFile: tlsFixture('server.
 const start = (config: Partial<ServerConfig>, storage: 'memory' | 'disk' = 'memory') =>
   startEmbedded({ storage, config: { listenClientUrls: [url], ...config } })
 
-/** Runs tsctl against the server with the given arguments. */
-const tsctl = (server: EmbeddedServer, ...args: string[]) =>
-  run([...args, `--endpoints=${address(server)}`], { connection: 'real' })
+const tsctl = createTsctl()
+const runAt = (server: EmbeddedServer, ...args: string[]) =>
+  tsctl(args, `--endpoints=${address(server)}`)
 
 const address = ({ endpoint }: EmbeddedServer): string =>
   `https://${endpoint.replace('https://', '')}`
@@ -40,12 +41,12 @@ describe('a server with a certificate', () => {
   })
 
   test('serves clients that trust its CA', async () => {
-    expect((await tsctl(server, 'put', 'k', 'v', ca)).stdout.toString()).toBe('OK\n')
-    expect((await tsctl(server, 'get', 'k', ca)).stdout.toString()).toBe('k\nv\n')
+    expect((await runAt(server, 'put', 'k', 'v', ca)).stdout).toBe('OK\n')
+    expect((await runAt(server, 'get', 'k', ca)).stdout).toBe('k\nv\n')
   })
 
   test('is rejected by clients that do not trust its CA', async () => {
-    const { code, stderr } = await tsctl(server, 'get', 'k', '--command-timeout=5s')
+    const { code, stderr } = await runAt(server, 'get', 'k', '--command-timeout=5s')
     expect(code).toBe(1)
     expect(stderr).toContain('certificate')
   })
@@ -73,8 +74,8 @@ describe('a server with a trusted CA for clients', () => {
   })
 
   test('rejects clients without a certificate', async () => {
-    expect((await tsctl(server, 'get', 'k', ca, '--command-timeout=1s')).code).toBe(1)
-    expect((await tsctl(server, 'get', 'k', ca, ...clientCertFlags)).code).toBe(0)
+    expect((await runAt(server, 'get', 'k', ca, '--command-timeout=1s')).code).toBe(1)
+    expect((await runAt(server, 'get', 'k', ca, ...clientCertFlags)).code).toBe(0)
   })
 
   test("uses the certificate's common name as the user", async () => {
@@ -84,13 +85,11 @@ describe('a server with a trusted CA for clients', () => {
       ['user', 'grant-role', 'root', 'root'],
       ['auth', 'enable'],
     ]) {
-      expect((await tsctl(server, ...args, ca, ...clientCertFlags)).code).toBe(0)
+      expect((await runAt(server, ...args, ca, ...clientCertFlags)).code).toBe(0)
     }
     // The certificate's common name is root, which has permission for this.
-    expect((await tsctl(server, 'put', 'k', 'v', ca, ...clientCertFlags)).stdout.toString()).toBe(
-      'OK\n',
-    )
-    expect((await tsctl(server, 'auth', 'disable', ca, ...clientCertFlags)).code).toBe(0)
+    expect((await runAt(server, 'put', 'k', 'v', ca, ...clientCertFlags)).stdout).toBe('OK\n')
+    expect((await runAt(server, 'auth', 'disable', ca, ...clientCertFlags)).code).toBe(0)
   })
 })
 
@@ -114,7 +113,7 @@ test('client and server read PEM files with Windows encodings and line endings',
     clientCertAuth: true,
   })
   const flags = [`--cacert=${cacert}`, `--cert=${cert}`, `--key=${key}`]
-  expect((await tsctl(server, 'put', 'k', 'v', ...flags)).stdout.toString()).toBe('OK\n')
+  expect((await runAt(server, 'put', 'k', 'v', ...flags)).stdout).toBe('OK\n')
 })
 
 describe('--auto-tls', () => {
@@ -122,12 +121,10 @@ describe('--auto-tls', () => {
     await using server = await start({ autoTls: true }, 'disk')
     const file = path.join(server.dataDir, 'fixtures/client/cert.pem')
     const generated = await readFile(file, 'utf8')
-    expect((await tsctl(server, 'put', 'k', 'v', `--cacert=${file}`)).stdout.toString()).toBe(
-      'OK\n',
-    )
+    expect((await runAt(server, 'put', 'k', 'v', `--cacert=${file}`)).stdout).toBe('OK\n')
     await server.restart()
     expect(await readFile(file, 'utf8')).toBe(generated)
-    expect((await tsctl(server, 'get', 'k', `--cacert=${file}`)).code).toBe(0)
+    expect((await runAt(server, 'get', 'k', `--cacert=${file}`)).code).toBe(0)
   })
 
   test('generates a certificate that parses and is valid for DNS names, IPv4 and IPv6 addresses', () => {

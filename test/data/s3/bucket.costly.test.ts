@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketSettings } from '../../../src/data/s3/settings.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { type FaultyS3, startFaultyS3 } from '../../support/s3/faulty-s3.js'
 import {
   describeWithS3,
@@ -13,21 +14,17 @@ import {
 import { credentialsOf, testSettings } from '../../support/s3/test-settings.js'
 
 describeWithS3('a bucket', () => {
-  let server: S3Server
+  const server = suiteResource(() => startS3Server())
   let proxy: FaultyS3
   let defaults: BucketSettings
 
   beforeAll(async () => {
-    server = await startS3Server()
     await server.createBucket('objects')
     proxy = await startFaultyS3(server.endpoint)
     defaults = await testSettings({ env: server.env }, { endpoint: proxy.endpoint })
   })
 
-  afterAll(async () => {
-    await proxy[Symbol.asyncDispose]()
-    await server[Symbol.asyncDispose]()
-  })
+  afterAll(() => proxy[Symbol.asyncDispose]())
 
   const settings = (overrides?: Partial<BucketSettings>) => ({ ...defaults, ...overrides })
   const keysOf = ({ accessKey: accessKeyId, secretKey: secretAccessKey }: S3Server['keys']) => ({

@@ -3,37 +3,26 @@ import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'
 import net from 'node:net'
 import path from 'node:path'
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  beforeEach,
-  expect,
-  onTestFinished,
-  test,
-  vi,
-} from 'vitest'
+import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { type ScriptedS3, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { testSettings } from '../../support/s3/test-settings.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { type CredentialCase, credentialCases, homeFiles } from './credential-cases.js'
 import { serveLogins, serveMetadata } from './credential-mocks.js'
 
-let mock: ScriptedS3
+const mock = suiteResource(() => startScriptedS3())
 const home = suiteDir()
 
 const serveAll: ScriptedS3['script'] = (request) =>
   /^\/(latest|container)/.test(request.url.pathname) ? serveMetadata(request) : serveLogins(request)
 
 beforeAll(async () => {
-  mock = await startScriptedS3()
   await mkdir(path.join(home, '.aws/sso/cache'), { recursive: true })
   for (const [name, text] of Object.entries(homeFiles)) await writeFile(path.join(home, name), text)
 })
-
-afterAll(() => mock[Symbol.asyncDispose]())
 
 beforeEach(() => {
   mock.script = serveAll

@@ -15,18 +15,14 @@ import { suiteDir } from '../../support/disks/test-dirs.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { programArgv } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import {
-  type ScriptedResponse,
-  type ScriptedS3,
-  s3Error,
-  startScriptedS3,
-} from '../../support/s3/scripted-s3.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
+import { type ScriptedResponse, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { madeUpKeys, testSettings } from '../../support/s3/test-settings.js'
 import { roleArn, serveLogins, serveMetadata } from './credential-mocks.js'
 
 describe('the built program', () => {
-  let aws: ScriptedS3
-  let metadata: ScriptedS3
+  const aws = suiteResource(() => startScriptedS3({ hasTls: true }))
+  const metadata = suiteResource(() => startScriptedS3())
   const home = suiteDir()
   let tunnelCount = 0
   /** The proxy connects every tunnel to the mock, whichever host the client names. */
@@ -39,9 +35,7 @@ describe('the built program', () => {
   })
 
   beforeAll(async () => {
-    aws = await startScriptedS3({ hasTls: true })
     aws.script = serveLogins
-    metadata = await startScriptedS3()
     metadata.script = serveMetadata
     await once(proxy.listen(0, '127.0.0.1'), 'listening')
     const cache = path.join(home, '.aws/sso/cache')
@@ -66,11 +60,7 @@ describe('the built program', () => {
     )
   })
 
-  afterAll(async () => {
-    proxy.close()
-    await aws[Symbol.asyncDispose]()
-    await metadata[Symbol.asyncDispose]()
-  })
+  afterAll(() => proxy.close())
 
   beforeEach(() => {
     aws.requests.length = 0

@@ -1,30 +1,21 @@
 // These tests step the wall clock of the test process under a client. The leases last ten minutes,
 // and each step is an hour, so a lease is unconfirmed after it.
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { useSteppedClock } from '../../support/clocks/stepped-clock.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { eventually } from '../../support/servers/cluster.js'
-import { type Server, startBundled } from './on-both-servers.js'
+import { startBundled } from './on-both-servers.js'
 
 ignoreStalls()
 const step = useSteppedClock()
 
 const hourMs = 3_600_000
 const ttl = '10m'
-let server: Server
-let etcd: Etcd
-
-beforeAll(async () => {
-  server = await startBundled()
-  etcd = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
-})
-
-afterAll(async () => {
-  await etcd.close()
-  await server[Symbol.asyncDispose]()
-})
+const server = suiteResource(() => startBundled())
+const etcd = suiteResource(() => new Etcd({ endpoints: server.endpoint, timeout: '60s' }))
 
 async function connectThroughProxy(...otherEndpoints: string[]) {
   const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })

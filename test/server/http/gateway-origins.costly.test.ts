@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { resolveServerConfig } from '../../../src/server/config.js'
@@ -11,6 +10,7 @@ import { checkAccess } from '../../../src/server/http/access-control.js'
 import { needsLinuxShell, onEachRuntime, runScript } from '../../conformance/runtimes/runtimes.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { describeWithBrowser, newPage, startBrowser } from '../../support/programs/browser.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { withMember } from '../../support/servers/cluster.js'
 import { startGateway } from './gateway-server.js'
 import { sendRawRequest } from './raw-response.js'
@@ -89,7 +89,7 @@ test.each([
 })
 
 describeWithBrowser('a page in a browser', () => {
-  let browser: Browser
+  const browser = suiteResource(() => startBrowser())
   const sites: Server[] = []
   let listedOrigin: string
   let otherOrigin: string
@@ -101,12 +101,10 @@ describeWithBrowser('a page in a browser', () => {
     return `http://127.0.0.1:${(site.address() as AddressInfo).port}`
   }
   beforeAll(async () => {
-    browser = await startBrowser()
     listedOrigin = await startSite()
     otherOrigin = await startSite()
   })
   afterAll(async () => {
-    await browser?.close()
     for (const site of sites) site.close()
   })
 

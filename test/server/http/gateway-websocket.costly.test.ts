@@ -5,32 +5,17 @@ import { once } from 'node:events'
 import net from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { TokenClient } from '../../support/clients/token-client.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { isEtcdSince, needsEtcdBefore } from '../../support/servers/etcd-version.js'
-import {
-  describeWithEtcd,
-  freePorts,
-  type RealEtcd,
-  startRealEtcd,
-} from '../../support/servers/real-etcd.js'
-import {
-  countWatchers,
-  type GatewayServer,
-  startGateway,
-  waitForNoWatchers,
-} from './gateway-server.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { countWatchers, startGateway, waitForNoWatchers } from './gateway-server.js'
 import { sendRawRequest } from './raw-response.js'
 import { clientFrame, openWebSocket, type WebSocketClient } from './websocket-client.js'
 
-let ours: GatewayServer
-beforeAll(async () => {
-  ours = await startGateway()
-})
-afterAll(async () => {
-  await ours?.[Symbol.asyncDispose]()
-})
+const ours = suiteResource(() => startGateway())
 
 const b64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -67,21 +52,15 @@ async function exchange(
 const put = (key: string, value: string) => ({ key: b64(key), value: b64(value) })
 
 describeWithEtcd('the same messages get the same responses from etcd', () => {
-  let etcd: RealEtcd
-  let fresh: GatewayServer
+  const etcd = suiteResource(() => startRealEtcd())
+  // This is etcd's default, which adds CORS headers to every response.
+  const fresh = suiteResource(() => startGateway({ cors: ['*'] }))
   beforeAll(async () => {
-    etcd = await startRealEtcd()
-    // This is etcd's default, which adds CORS headers to every response.
-    fresh = await startGateway({ cors: ['*'] })
     for (const { endpoint } of [etcd, fresh]) {
       await post(endpoint, 'kv/put', put('a', '1'))
       await post(endpoint, 'kv/put', put('a', '2'))
       await post(endpoint, 'lease/grant', { TTL: '60', ID: '7' })
     }
-  })
-  afterAll(async () => {
-    await etcd?.[Symbol.asyncDispose]()
-    await fresh?.[Symbol.asyncDispose]()
   })
 
   const create = { create_request: { key: b64('a'), start_revision: '2' } }

@@ -1,26 +1,19 @@
 // Tests the Downgrade RPC: its validation, its effect on a single member and on a cluster, and its
 // persistence.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Connection } from '../../../src/connection/connect.js'
+import { describe, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import type { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { startCluster } from '../../../src/sdk/index.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { clusterKey } from '../../../src/storage/schema.js'
-import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
+import { connected, failure } from '../../support/clients/connecting.js'
+import { suiteResource } from '../../support/runner/suite-resource.js'
 import { eventually } from '../../support/servers/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { suiteServer } from '../../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let client: Disposable<Connection>
-beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  client = await connected(server.endpoint)
-})
-afterAll(async () => {
-  await client?.close()
-  await server?.[Symbol.asyncDispose]()
-})
+const server = suiteServer()
+const client = suiteResource(() => connected(server.endpoint))
 
 const [validate, enable, cancel] = [0, 1, 2] as const
 

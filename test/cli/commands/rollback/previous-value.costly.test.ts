@@ -1,6 +1,7 @@
 // Tests `rollback KEY` without a moment, which prints the command that restores the previous value.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lastLine, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
 let server: EmbeddedServer
@@ -9,28 +10,23 @@ beforeEach(async () => {
 })
 afterEach(() => server[Symbol.asyncDispose]())
 
-const tsctl = (line: string) =>
-  run(
-    line.split(' ').map((arg) => arg.replaceAll('~', ' ')),
-    { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } },
-  )
+const tsctl = createTsctl(() => ({ server }))
 
 const refusal = /^Error: specify one of --deleted, --from/
 
 /** Runs `setup`, and returns the hint of the refused rollback. */
 async function hintAfter(setup: string, key: string): Promise<string> {
   for (const line of setup.split('; ')) {
-    const { code, stderr } = await tsctl(line)
-    expect(code, stderr).toBe(0)
+    await tsctl.ok(line)
   }
   const result = await tsctl(`rollback -- ${key}`)
-  expect([result.code, `${result.stdout}`]).toEqual([128, ''])
+  expect([result.code, result.stdout]).toEqual([128, ''])
   expect(lastLine(result)).toMatch(refusal)
   return result.stderr.split('\n').slice(0, -2).join('\n')
 }
 
 async function dump(): Promise<string> {
-  const lines = `${(await tsctl('export')).stdout}`.trim().split('\n').slice(1, -1)
+  const lines = (await tsctl('export')).stdout.trim().split('\n').slice(1, -1)
   const rows = lines.map((line) => JSON.parse(line))
   return rows.map(({ key, value, lease }) => `${key}=${value}${lease ? '*' : ''}`).join(' ')
 }
@@ -41,9 +37,9 @@ test.each([
   ['k', 'put k 1; put k 2; del k; put other 1', 'k=2 other=1'],
   ['k', 'put k 1; del k; put k 2', 'k=1'],
   ['k', 'put k 1; put k 2; compaction 2', 'k=1'],
-  ['k', 'put k 1; txn --then put~k~2 --then put~k/a~1 --then put~k//b~1', 'k=1 k//b=1 k/a=1'],
+  ['k', "put k 1; txn --then 'put k 2' --then 'put k/a 1' --then 'put k//b 1'", 'k=1 k//b=1 k/a=1'],
   ['k', 'put k 1; put k/a 1; del k --prefix', 'k=1'],
-  ['k/', 'put k/ 1; txn --then put~k/~2 --then put~k/a~1', 'k/=1 k/a=1'],
+  ['k/', "put k/ 1; txn --then 'put k/ 2' --then 'put k/a 1'", 'k/=1 k/a=1'],
   ['-k', 'put -- -k 1; put -- -k 2', '-k=1'],
   ['k', 'put k 1 --ttl 1h; del k', 'k=1*'],
   ['k', 'put k 1; put k 2 --ttl 1h', 'k=1'],
@@ -55,7 +51,7 @@ test.each([
 })
 
 test('a value whose lease has ended is offered only as a permanent key, and says so', async () => {
-  const [, lease] = /lease (\w+)/.exec(`${(await tsctl('lease grant 600')).stdout}`) ?? []
+  const [, lease] = /lease (\w+)/.exec((await tsctl('lease grant 600')).stdout) ?? []
   const hint = await hintAfter(`put k 1 --lease ${lease}; lease revoke ${lease}`, 'k')
   const [, command = ''] = /has ended; .* permanent key: tsctl (.*)$/.exec(hint) ?? []
   await run(command.split(' '), { connection: 'real' })

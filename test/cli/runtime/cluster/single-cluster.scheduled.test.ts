@@ -1,7 +1,7 @@
 // This test checks that real etcd members are not mistaken for two clusters, under concurrent
 // writes and a partition.
 import { expect, test } from 'vitest'
-import { longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { PartitionableCluster } from '../../../support/health/partitionable-cluster.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
@@ -12,16 +12,13 @@ describeWithEtcd('the members of one cluster', () => {
   test('are accepted under writes, with a learner, a cut-off member and a limited user', async () => {
     await using cluster = await PartitionableCluster.start({ hasProxies: true })
     const [first = expect.unreachable(), , third = expect.unreachable()] = cluster.members
-    const tsctl = async (line: string, members = cluster.members): Promise<void> => {
-      const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: members.map((it) => it.endpoint).join() }
-      const { code, stderr } = await run(line.split(' '), { env, connection: 'real' })
-      expect(code, stderr).toBe(0)
-    }
-    await tsctl('put app/a x')
+    const runOn = (line: string, members = cluster.members) =>
+      createTsctl().ok(line, { server: members.map((it) => it.endpoint).join() })
+    await runOn('put app/a x')
     await cluster.join(await cluster.add({ isLearner: true }))
     let isWriting = true
     const writing = (async () => {
-      while (isWriting) await tsctl('put app/b y', [first])
+      while (isWriting) await runOn('put app/b y', [first])
     })()
     try {
       for (const line of [
@@ -30,17 +27,17 @@ describeWithEtcd('the members of one cluster', () => {
         'user add ann:a',
         'role add app',
       ])
-        await tsctl(line)
+        await runOn(line)
     } finally {
       isWriting = false
       await writing
     }
-    await tsctl('role grant-permission app readwrite app --prefix')
-    await tsctl('user grant-role ann app')
-    await tsctl('auth enable')
+    await runOn('role grant-permission app readwrite app --prefix')
+    await runOn('user grant-role ann app')
+    await runOn('auth enable')
     const dryRun = 'copy app app2 --dry-run --user'
-    await tsctl(`${dryRun} ann:a`)
+    await runOn(`${dryRun} ann:a`)
     cluster.isolate(third)
-    await tsctl(`${dryRun} root:r`)
+    await runOn(`${dryRun} root:r`)
   })
 })

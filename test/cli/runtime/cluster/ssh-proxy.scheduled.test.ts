@@ -111,7 +111,7 @@ async function startMembers(): Promise<void> {
   )
 }
 
-function tsctl(...args: string[]): Promise<{ code: unknown; output: string }> {
+function spawnTsctl(...args: string[]): Promise<{ code: unknown; output: string }> {
   const [file = '', ...programArgs] = programArgv()
   const flags = [
     '--endpoints',
@@ -132,20 +132,23 @@ describe('through ssh -D', requirements, () => {
   beforeAll(async () => {
     proxyUrl = await startBastion()
     await startMembers()
-    await eventually('a write', async () => (await tsctl('put', 'k', 'v')).code === 0 || undefined)
+    await eventually(
+      'a write',
+      async () => (await spawnTsctl('put', 'k', 'v')).code === 0 || undefined,
+    )
   })
   afterAll(async () => {
     for (const cleanup of cleanups.reverse()) await cleanup()
   })
 
   test('status finds every member healthy', async () => {
-    const { code, output } = await tsctl('status')
+    const { code, output } = await spawnTsctl('status')
     expect(code, output).toBe(0)
     expect(output).toContain('3 of 3 members healthy')
   })
 
   test('doctor checks the certificate and every member', async () => {
-    const { code, output } = await tsctl('doctor')
+    const { code, output } = await spawnTsctl('doctor')
     expect(code, output).toBe(0)
     expect(output).toContain('3 of 3 voting members responding')
     expect(output).toContain(`certificate for ${hosts[0]}`)
@@ -154,12 +157,12 @@ describe('through ssh -D', requirements, () => {
   })
 
   test('HTTP paths are read', async () => {
-    expect(await tsctl('endpoint', 'health', '--local')).toMatchObject({ code: 0 })
+    expect(await spawnTsctl('endpoint', 'health', '--local')).toMatchObject({ code: 0 })
   })
 
   test('the error for a member that is down names the proxy', async () => {
     await cluster.members[0]?.stop()
-    const { output } = await tsctl('get', 'k', '--command-timeout=2s')
+    const { output } = await spawnTsctl('get', 'k', '--command-timeout=2s')
     expect(output).toContain(`the proxy ${proxyUrl} does not connect to ${hosts[0]}:`)
   })
 })

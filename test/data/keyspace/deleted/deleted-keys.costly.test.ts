@@ -2,7 +2,7 @@
 //
 //     in the first snapshot │ recorded │ gap │ recorded │ only in the cluster
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import {
   type DeletedKeysQuery,
   findDeletedKeys,
@@ -14,13 +14,11 @@ import {
 import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../../src/platform/time/clock.js'
-import {
-  type BackedUpCluster,
-  startBackedUpCluster,
-} from '../../../support/backups/backed-up-cluster.js'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
 
-let cluster: BackedUpCluster
+const cluster = suiteResource(() => startBackedUpCluster())
 /** The keys and values at each revision. */
 const states: ReadonlyMap<string, string>[] = [new Map(), new Map()]
 let gap: { after: number; to: number }
@@ -48,7 +46,6 @@ async function applyStep([start, length, isDeletion]: [number, number, boolean])
 }
 
 beforeAll(async () => {
-  cluster = await startBackedUpCluster()
   const step = fc.tuple(fc.noBias(fc.nat(900)), fc.integer({ min: 1, max: 40 }), fc.boolean())
   const steps = fc.sample(step, 200)
   const write = async (): Promise<void> => {
@@ -66,8 +63,6 @@ beforeAll(async () => {
   await cluster.compact()
   await write()
 })
-
-afterAll(() => cluster[Symbol.asyncDispose]())
 
 /** Returns the model's deletions after `after`, of the keys that are missing at `to`. */
 function expected({ after, to }: { after: number; to: number }): string[] {

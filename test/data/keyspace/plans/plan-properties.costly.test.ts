@@ -10,21 +10,17 @@ import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { run } from '../../../support/cli/run.js'
 import { open } from '../../../support/clients/connecting.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 
 /** This limit is so small that a plan for a handful of keys needs several transactions. */
 const operationsMax = 2
 
-let server: EmbeddedServer
+const server = suiteServer({ config: { maxTxnOps: operationsMax } })
 let real: Connection
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory', config: { maxTxnOps: operationsMax } })
   real = await open(server.endpoint)
 })
-afterAll(async () => {
-  await real.close()
-  await server[Symbol.asyncDispose]()
-})
+afterAll(() => real.close())
 
 /** Maps keys to values, both as Latin-1 strings. */
 type Store = Record<string, string>
@@ -73,7 +69,7 @@ async function clearStore(): Promise<number> {
 type Txn = Connection['kv']['txn']
 
 /** Runs a command on a connection whose transactions go through `txn`. */
-async function tsctl(args: readonly string[], txn: Txn = (...call) => real.kv.txn(...call)) {
+async function runWithTxn(args: readonly string[], txn: Txn = (...call) => real.kv.txn(...call)) {
   const { code, stdout, stderr } = await run([...args, '--yes'], {
     connection: () => ({
       rangeRaw: real.rangeRaw.bind(real),
@@ -111,13 +107,13 @@ test('rollback --prune restores a prefix, and a second run has nothing to change
         '--prune',
         '--force',
       ]
-      expect((await tsctl(args)).code).toBe(0)
+      expect((await runWithTxn(args)).code).toBe(0)
       expect(await readState(chosenPrefix)).toEqual(before)
       const others = Object.entries(rest).filter(
         ([one]) => !(one in underPrefix({ [one]: '' }, chosenPrefix)),
       )
       expect(await readState()).toEqual({ ...Object.fromEntries(others), ...before })
-      expect((await tsctl(args)).output).toBe('nothing to change')
+      expect((await runWithTxn(args)).output).toBe('nothing to change')
     }),
     settings,
   )
@@ -136,7 +132,7 @@ test('rollback --changes restores every key that has not been changed since', as
       const now = await readState()
       const touched = end > to ? await changedSince(to) : new Set<string>()
       const isLeft = (one: string) => changed[one] !== before[one] && now[one] !== before[one]
-      const { code } = await tsctl(['rollback', '--changes', `${from + 1}-${to}`])
+      const { code } = await runWithTxn(['rollback', '--changes', `${from + 1}-${to}`])
       expect(code).toBe([...touched].some(isLeft) ? 7 : 0)
       const expected = keys.flatMap((one) => {
         const expectedValue = (touched.has(one) ? now : before)[one]
@@ -160,7 +156,7 @@ test('rollback --changes with several ranges equals the union of the individual 
       '-w',
       'jsonl',
     ]
-    const { code, output } = await tsctl(args)
+    const { code, output } = await runWithTxn(args)
     expect(code).toBe(0)
     return output.split('\n').filter((line) => line.startsWith('{'))
   }
@@ -206,14 +202,14 @@ test('a plan interrupted at any transaction ends in the same state when run agai
       await executeWrites(later)
       const args = ['rollback', '', '--from', String(targetRevision), '--prune', '--force']
       let count = 0
-      const interrupted = await tsctl(args, async (...call) => {
+      const interrupted = await runWithTxn(args, async (...call) => {
         // The last transaction may be applied even though its response is lost.
         if (count++ < at) return real.kv.txn(...call)
         if (isDone && count === at + 1) await real.kv.txn(...call)
         throw new EtcdError('noLeader')
       })
       if (count > at) expect(interrupted.code).toBe(1)
-      expect((await tsctl(args)).code).toBe(0)
+      expect((await runWithTxn(args)).code).toBe(0)
       expect(await readState()).toEqual(before)
     }),
     settings,
@@ -230,7 +226,7 @@ test('a lost response neither stops a plan nor causes a duplicate write', async 
       let count = 0
       const cause = new RpcError(Status.unavailable, 'etcdserver: request timed out')
       const args = ['rollback', '', '--from', String(targetRevision), '--prune', '--force']
-      const { code } = await tsctl(args, async (...call) => {
+      const { code } = await runWithTxn(args, async (...call) => {
         const response = await real.kv.txn(...call)
         if (count++ === lostIndex) throw withUnknownOutcome(new EtcdError('timeout', { cause }))
         return response
@@ -252,7 +248,7 @@ test('a concurrent writer loses none of its writes', async () => {
       await executeWrites(later)
       const written: Store = {}
       const pending = [...otherWrites]
-      const { code, output, stderr } = await tsctl(
+      const { code, output, stderr } = await runWithTxn(
         ['rollback', '', '--from', String(targetRevision), '--prune', '--force'],
         async (...call) => {
           const next = pending.shift()

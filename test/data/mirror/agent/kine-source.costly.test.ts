@@ -2,30 +2,27 @@
 // and has no Raft index.
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithKine, startKine } from '../../../support/servers/real-kine.js'
 
-async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<string> {
-  const argv = [`--endpoints=${endpoint}`, ...line.split(' ')]
-  const { code, stdout, stderr } = await run(argv, { connection: 'real' })
-  expect(code, stderr).toBe(0)
-  return `${stdout}`
-}
+const tsctl = createTsctl()
 
 describeWithKine('a mirror of kine', () => {
   const prefixes = repetitions({ always: ['/app'], all: ['/app', '/app/'] })
   test.each(prefixes)('copies and promotes the prefix %s', async (prefix) => {
     await using etcd = await startEmbedded({ storage: 'memory' })
     await using kine = await startKine()
-    await tsctl(kine, 'put /app/a 1')
+    await tsctl.ok('put /app/a 1', { server: kine })
     const mirrorArgs = `${prefix} --to=http://${etcd.endpoint}`
     const agent = liveRun(`--endpoints=${kine.endpoint} mirror follow ${mirrorArgs}`.split(' '))
     await agent.waitForOutput(/following the source|Error: /)
     agent.interrupt()
     expect(await agent.code, agent.stderr()).toBe(0)
-    expect(await tsctl(kine, `mirror promote ${mirrorArgs}`)).toMatch(/^1 key is identical/)
+    expect(await tsctl.ok(`mirror promote ${mirrorArgs}`, { server: kine })).toMatch(
+      /^1 key is identical/,
+    )
   })
 
   const always = [
@@ -38,22 +35,25 @@ describeWithKine('a mirror of kine', () => {
     async ({ isReplaced, isCompacted }) => {
       await using etcd = await startEmbedded({ storage: 'memory' })
       await using first = await startKine()
-      await tsctl(first, 'put /registry/pods/a 1')
-      await tsctl(first, 'put /registry/pods/b 1')
+      await tsctl.ok('put /registry/pods/a 1', { server: first })
+      await tsctl.ok('put /registry/pods/b 1', { server: first })
       const mirrorArgs = `/registry --to=http://${etcd.endpoint}`
-      await tsctl(first, `mirror reset ${mirrorArgs}`)
+      await tsctl.ok(`mirror reset ${mirrorArgs}`, { server: first })
       const { port, database } = first
       await first.stop()
       await using second = await startKine({ port, ...(!isReplaced && { database }) })
-      for (const value of '23456') await tsctl(second, `put /registry/pods/b ${value}`)
-      if (isCompacted) await tsctl(second, 'compaction 6')
+      for (const value of '23456')
+        await tsctl.ok(`put /registry/pods/b ${value}`, { server: second })
+      if (isCompacted) await tsctl.ok('compaction 6', { server: second })
       const argv = `--endpoints=${second.endpoint} mirror follow ${mirrorArgs}`.split(' ')
       const agent = liveRun(argv)
       await agent.waitForOutput(/following the source|Error: /)
       if (!isReplaced) agent.interrupt()
       else expect(agent.stderr()).toContain('promote')
       expect(await agent.code).toBe(isReplaced ? 7 : 0)
-      expect(await tsctl(etcd, 'get /registry/pods/a --print-value-only')).toBe('1\n')
+      expect(await tsctl.ok('get /registry/pods/a --print-value-only', { server: etcd })).toBe(
+        '1\n',
+      )
     },
   )
 })

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
-import { run } from '../../../support/cli/run.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 
@@ -11,10 +11,7 @@ describeWithEtcd('an agent whose passwords are rotated', () => {
   test('continues with the new passwords', async () => {
     const dir = testDir()
     const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
-    const tsctl = async (line: string, ...args: string[]): Promise<void> => {
-      const { code, stderr } = await run([...line.split(' '), ...args], { connection: 'real', env })
-      expect(code, stderr).toBe(0)
-    }
+    const tsctl = createTsctl({ env })
     await using prod = await startRealEtcd()
     await using dr = await startRealEtcd()
     const file = path.join(dir, 'password')
@@ -24,15 +21,15 @@ describeWithEtcd('an agent whose passwords are rotated', () => {
         await etcdctl(line.split(' '))
       }
       const context = `context set ${name} --endpoints ${endpoint} --user root`
-      await tsctl(context, '--password-command', `cat ${file}`)
+      await tsctl.ok(context, '--password-command', `cat ${file}`)
     }
     const agent = liveRun('--context prod mirror follow /app --to dr'.split(' '), env)
     await agent.waitForOutput(/following the source/)
     await writeFile(file, 'new')
     const change = ['--user=root:old', 'user', 'passwd', 'root', '--interactive=false']
     for (const server of [prod, dr]) await server.etcdctl(change, 'new\n')
-    await tsctl('--context prod put /app/a 1')
-    await tsctl('--context dr wait /app/a --timeout 25s')
+    await tsctl.ok('--context prod put /app/a 1')
+    await tsctl.ok('--context dr wait /app/a --timeout 25s')
     agent.interrupt()
     expect(await agent.code).toBe(0)
   })
