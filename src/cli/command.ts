@@ -23,7 +23,13 @@ import type { SupportedFormats } from './command-line/flags/supported-formats.js
 import { etcdctl, type Origin } from './command-line/origin.js'
 import { UsageError } from './errors.js'
 import { findFormat, type OutputFormat } from './output/format-traits.js'
-import type { CountFlag, OutputFlags, OutputPlan, SortDeclaration } from './output/plan.js'
+import {
+  type CountFlag,
+  hasCheckFlag,
+  type OutputFlags,
+  type OutputPlan,
+  type SortDeclaration,
+} from './output/plan.js'
 import type { CommandContext } from './runtime/command-context.js'
 
 export { argToBytes, bytesToArg, goQuote } from './command-line/arguments/argument.js'
@@ -82,6 +88,8 @@ export interface CommandSpec<Flags, Options> {
   readonly endsWithReader?: boolean | ((options: Options) => boolean)
   /** Whether its output is for a program in any format, as a file, a log or a health check is. */
   readonly printsData?: boolean | ((options: Options) => boolean)
+  /** Whether its exit code is a result without --exit-code, so a closed pipe must keep it. */
+  readonly isCheck?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that none of them is extra. */
   readonly hasHiddenArgs?: boolean
   /** What to write in place of an extra argument, such as `pass a URL with --peer-urls`. */
@@ -145,6 +153,7 @@ export interface PreparedCommand {
   readonly startsChildren: boolean
   readonly endsWithReader: boolean
   readonly printsData: boolean
+  readonly isCheck: boolean
   readonly formats: SupportedFormats
   readonly doFormatsDependOnFlags: boolean
   run(ctx: CommandContext): Promise<void>
@@ -205,6 +214,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
         startsChildren: has(spec.startsChildren),
         endsWithReader: has(spec.endsWithReader),
         printsData: has(spec.printsData),
+        isCheck: has(spec.isCheck) || hasCheckFlag(line.values),
       }
     },
   }

@@ -15,11 +15,10 @@ import type { Invocation } from './command-line/invocation.js'
 import type { Program } from './command-line/resolve-command.js'
 import { registry } from './commands/registry.js'
 import { exitCodeOf, UsageError } from './errors.js'
-import { hasCheckFlag } from './output/plan.js'
 import type { CommandContext } from './runtime/command-context.js'
 import { loadSettings } from './runtime/command-run/run-settings.js'
 import { createCommandRun } from './runtime/command-run.js'
-import { createOutput, flushOutput, pageOutput } from './runtime/host/output.js'
+import { createOutput, flushOutput, openStdoutWriter, pageOutput } from './runtime/host/output.js'
 import {
   type EntryPointIo,
   endProcess,
@@ -31,7 +30,7 @@ import { interruptSignal } from './runtime/host/signals.js'
 import type { Outcome } from './runtime/outcome.js'
 import { terminalWidth } from './runtime/streams/appearance.js'
 import type { OutputState } from './runtime/streams/io.js'
-import { createOutputWriter, OutputClosed, OutputError } from './runtime/streams/output-writer.js'
+import { OutputClosed, OutputError } from './runtime/streams/output-writer.js'
 
 // The golden tests of the formats also run on the build, where only this module's names are kept.
 export { loadFormat } from './output/format.js'
@@ -59,8 +58,11 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
       return ExitCode.success
     }
     await flushOutput(io, output).catch(() => undefined)
-    if (error instanceof OutputError && output.outcome !== undefined)
-      notify({ kind: 'warning', text: `${output.outcome}, but the result could not be printed` })
+    if (error instanceof OutputError && output.completedWrite !== undefined)
+      notify({
+        kind: 'warning',
+        text: `${output.completedWrite}, but the result could not be printed`,
+      })
     const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
     const given = [...argv, ...variables.map(([, it]) => it ?? '')]
     const report = await import('./error-report.js').catch(() => undefined)
@@ -115,13 +117,13 @@ interface Run {
   readonly output: OutputState
 }
 
-async function prepareStreams({ invocation, prepared, io, output }: Run): Promise<void> {
-  const { isLongRunning, startsChildren, endsWithReader } = prepared
+async function prepareStreams({ prepared, io, output }: Run): Promise<void> {
+  const { isLongRunning, startsChildren, endsWithReader, isCheck } = prepared
   if (isLongRunning || startsChildren) await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
   // The exit code is then the result, which `| head` must not turn into 0.
-  if (hasCheckFlag(invocation.parsed.values) && !output.isPaged)
-    output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
+  if (isCheck && !output.isPaged)
+    output.writer = openStdoutWriter(io, output, { outlastsReader: true })
   if (endsWithReader)
     output.observeReader = (listener) => io.onReaderGone?.(() => listener(output.writer.markClosed))
 }

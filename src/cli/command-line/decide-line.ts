@@ -72,11 +72,11 @@ export async function decideLine(
   if (node === undefined)
     return values.version === true ? { kind: 'version', isPaged: false } : help
   const typed = { ...resolved, ...parsed, argv }
-  const isChecked = (): boolean => !decideStrictness(typed, node, deps.host).isDropIn
+  const isDropIn = (): boolean => decideStrictness(typed, node, deps.host).isDropIn
   if (node.kind === 'group') {
     // etcdctl prints the help of a group for a subcommand that it does not know.
     const [subcommand] = positionals
-    if (subcommand === undefined || values.help === true || !isChecked()) return help
+    if (subcommand === undefined || values.help === true || isDropIn()) return help
     throw new UnknownCommandError(subcommand, resolved)
   }
   const line = { ...typed, command: node }
@@ -88,7 +88,7 @@ export async function decideLine(
     }
   // In `lock job df -h`, the help would be printed in place of running the command.
   const problem = findFlagAfterChild(line)
-  if (problem !== undefined && isChecked()) throw new UsageError(problem)
+  if (problem !== undefined && !isDropIn()) throw new UsageError(problem)
   return help
 }
 
@@ -100,7 +100,7 @@ function decideStrictness(line: TypedLine, node: CommandNode, { env, program = '
   return { strictOrigin, isDropIn: !strictOrigin && isLineOfOriginal(program, node.origin, line) }
 }
 
-/** It is resolved apart from the other settings, which a command may never need. */
+/** --strict is resolved apart from the other settings, which a command may never need. */
 function findStrictOrigin(line: TypedLine, env: Environment): StrictOrigin | undefined {
   const { strict } = line.values
   // The flag of `doctor` has the same name, but fails on its findings instead.
@@ -129,8 +129,9 @@ async function decideRun(line: Required<DeclaredLine>, deps: LineDeps) {
     pending,
   })
   const audience = planAudience(host, { values, getFormat: () => rows.plan.format })
-  const decided = { argv, path, parsed: line, ...strictness, audience, rows, pending, settings }
-  const invocation = { ...decided, isTsctlOnly: command.origin === undefined }
+  const isTsctlOnly = command.origin === undefined
+  const parts = { isTsctlOnly, audience, rows, pending, settings }
+  const invocation: Invocation = { argv, path, parsed: line, ...strictness, ...parts }
   const ctx = toLineContext(invocation, host)
 
   const { env, program } = ctx
@@ -144,7 +145,7 @@ async function decideRun(line: Required<DeclaredLine>, deps: LineDeps) {
     try {
       return command.prepare(flags, commandLine)
     } catch (error) {
-      // etcdctl has one message for every wrong number, which often says that one is missing.
+      // etcdctl's message for a wrong number of arguments often says that one is missing.
       const text = error instanceof UsageError ? findExtraArgs(line, ctx) : undefined
       if (text !== undefined && audience.gets('remedy')) deps.notify({ kind: 'hint', text })
       throw error

@@ -99,6 +99,7 @@ export const doctorCommand = defineCommand({
   },
   formats: 'rows',
   rows: { columns: findingColumns },
+  isCheck: true,
   async run(ctx, options) {
     const { strict, printsAll, paths, checks } = options
     const findings: readonly FindingRow[] =

@@ -225,6 +225,7 @@ export const endpointCommand = defineGroup(
       options: ({ local: isLocal }, _args, line) => ({ ...parseEndpointOptions(line), isLocal }),
       rows: { kind: 'endpointHealth' },
       printsData: true,
+      isCheck: true,
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
         const endpoints = await listTargets(ctx, options)

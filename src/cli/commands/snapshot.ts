@@ -74,6 +74,7 @@ const offlineCommands = {
       skipHashCheck,
     }),
     rows: { kind: 'snapshotVerify', isSimpleText: true },
+    isCheck: true,
     run: async (ctx, options) => (await loadInspect()).printVerifications(ctx, options),
   }),
 }

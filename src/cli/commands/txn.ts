@@ -52,6 +52,7 @@ export const txnCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseTxnOptions,
   outcome: { kind: 'txn' },
+  isCheck: ({ fromFlags }) => fromFlags !== undefined,
   async run(ctx, options) {
     const { interactive, fromFlags } = options
     if (fromFlags !== undefined && interactive)

@@ -55,6 +55,7 @@ export function createCommandRun(invocation: Invocation, io: Io, deps: CommandRu
   let stopCatchingInterrupts: (() => void) | undefined
 
   const warning = (text: string, command?: string) => notify({ kind: 'warning', text, command })
+  // The warnings and mistakes of connections go to the log of a command that has one.
   let warningLog: (text: string) => void = warning
   const logWarning = (text: string): void => warningLog(text)
   const mistakeDeps = { output, strictOrigin, notify, abort }
@@ -72,6 +73,7 @@ export function createCommandRun(invocation: Invocation, io: Io, deps: CommandRu
   const { closeAll, ...connections } = createRunConnections(io, {
     signal,
     async resolveOptions(cluster) {
+      // An invalid format must fail before the command writes to a cluster.
       await printer.prepare()
       return resolve(cluster)
     },

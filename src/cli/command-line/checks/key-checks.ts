@@ -18,6 +18,7 @@ import {
   hasRangeBeforeChild,
   type LineContext,
   ownArgs,
+  rangeEndIndex,
 } from './declared-line.js'
 import { isFlagSet } from './declared-rules.js'
 
@@ -36,7 +37,25 @@ export function keyArgsOf(line: DeclaredLine): KeyArgs {
 }
 
 export const findMisreadKey = (line: DeclaredLine): string | undefined =>
-  findMisreadRange(line) ?? findWildcard(line) ?? findMissingPrefixFlag(line)
+  findFlagAsRangeEnd(line) ??
+  findMisreadRange(line) ??
+  findWildcard(line) ??
+  findMissingPrefixFlag(line)
+
+/** `/app/ prefix` and `/app/a --keys-only false` would select all keys up to that word. */
+function findFlagAsRangeEnd(line: DeclaredLine): string | undefined {
+  const index = rangeEndIndex(line)
+  const end = argsBeforeSeparator(line)[index]
+  // `del` and `watch` already need --range for such a line.
+  if (end === undefined || line.flags.some(({ name }) => name === 'range')) return undefined
+  const previous = line.typedFlags.findLast((it) => it.positionalsBefore === index)
+  const isSwitch = line.flags.some(({ name, isBoolean }) => isBoolean && name === previous?.name)
+  const isValue = isSwitch && (end === 'true' || end === 'false')
+  if (!isValue && end !== 'prefix' && end !== 'from-key') return undefined
+  const meant = isValue ? `--${previous?.name}=${end}` : `--${end}`
+  const literal = 'put the flags first, and `--` before the keys'
+  return `${end} would be the end of a range; write ${meant}, or for that range, ${literal}`
+}
 
 function findMisreadRange(line: DeclaredLine): string | undefined {
   const { key, end } = keyArgsOf(line)

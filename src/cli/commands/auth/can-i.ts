@@ -80,6 +80,7 @@ export const canICommand = defineCommand({
   formats: 'rows',
   rows: { columns },
   sorting: 'none',
+  isCheck: true,
   async run(ctx, options) {
     const isAllowed = await hasPermission(ctx, options)
     await ctx.out.printRows(columns, [[{ ...options, isAllowed }]], (out) =>

@@ -35,6 +35,7 @@ export const backupStatusCommand = defineCommand({
   },
   formats: 'rows',
   rows: ({ ranges }) => ({ columns: ranges ? rangeColumns : columns, isSimpleText: true }),
+  isCheck: true,
   async run(ctx, options) {
     const { maxLagMs, listsRanges } = options
     const { path: folder, store, chain, readAt: now, check } = await readFolder(ctx, options.folder)

@@ -30,6 +30,7 @@ export const verifyCommand = defineCommand({
   formats: 'rows',
   rows: () => ({ columns, isSimpleText: true }),
   sorting: 'none',
+  isCheck: true,
   async run(ctx, options) {
     const { isLive, printsRow } = options
     const writeText = async (text: string): Promise<void> =>

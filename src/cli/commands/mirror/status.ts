@@ -56,6 +56,7 @@ export const mirrorStatusCommand = defineCommand({
   },
   formats: 'rows',
   rows: () => ({ columns }),
+  isCheck: true,
   async run(ctx, { listsAll, maxLagMs, to, ...request }) {
     const destination = await openDestination(ctx, to)
     const list = await (listsAll ? readAll(destination) : readOne(ctx, destination, request))

@@ -41,9 +41,7 @@ export function createOutput(io: Io): OutputState {
   const output: OutputState = {
     // Standard output is opened lazily, because the kind of stream depends on the command.
     get writer() {
-      writer ??= createOutputWriter(io.stdout, {
-        beforeWrite: () => output.beforeWrite?.('stdout'),
-      })
+      writer ??= openStdoutWriter(io, output)
       return writer
     },
     set writer(replacement) {
@@ -56,6 +54,16 @@ export function createOutput(io: Io): OutputState {
   }
   return output
 }
+
+export const openStdoutWriter = (
+  io: Io,
+  output: OutputState,
+  { outlastsReader = false } = {},
+): OutputWriter =>
+  createOutputWriter(io.stdout, {
+    outlastsReader,
+    beforeWrite: () => output.beforeWrite?.('stdout'),
+  })
 
 /** Sends the output through a pager, if it goes to a terminal. */
 export async function pageOutput(io: Io, output: OutputState): Promise<void> {

@@ -99,7 +99,7 @@ export interface OutputState {
   /** Lines that explain why the command failed and what to do about it. */
   explanation?: string
   /** What the command has changed, to be reported if its result cannot be printed. */
-  outcome?: string | undefined
+  completedWrite?: string | undefined
   /** The error of a mistake under --strict. It replaces any other result of the command. */
   strictError?: Error
 }

@@ -40,7 +40,7 @@ export class Printer extends PlannedOutput {
 
   /** Prints a response. Resolves when standard output can accept more data. */
   async print(result: Result): Promise<void> {
-    this.deps.output.outcome = writeOutcomes[result.kind]
+    this.deps.output.completedWrite = writeOutcomes[result.kind]
     await this.#writeOutput((await this.#loadFormat()).print(result))
   }
 
