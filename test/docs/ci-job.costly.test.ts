@@ -4,7 +4,8 @@ import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { longTimeoutEnv, run } from '../support/cli/run.js'
+import { longTimeoutEnv } from '../support/cli/run.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { readCodeBlocks } from '../support/code-blocks.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { programCommand } from '../support/programs/program.js'
@@ -49,12 +50,8 @@ for (const program of ['tsctl', 'etcd'] as const) {
       ETCDCTL_PASSWORD: 'secret',
     })
 
-    async function tsctl(line: string): Promise<string> {
-      const result = await run(line.split(' '), { env: login(), connection: 'real' })
-      expect(result.code, `${line}: ${result.stderr}`).toBe(0)
-      return `${result.stdout}`
-    }
-    const readKeys = () => tsctl('get / --prefix --columns key,value.replicas')
+    const tsctl = createTsctl(() => ({ env: login() }))
+    const readKeys = () => tsctl.ok('get / --prefix --columns key,value.replicas')
     const deployed = '/apps/other/key\t\n/apps/shop/cart.json\t3\n/apps/shop/mail.json\t2\n'
 
     async function runJob({ mail = cart.replace('3', '2'), env, wait = '1m' }: JobChanges = {}) {
@@ -80,12 +77,12 @@ for (const program of ['tsctl', 'etcd'] as const) {
     }
 
     async function expectSuccess(): Promise<void> {
-      await tsctl('put /apps/shop/removed.json {}')
+      await tsctl.ok('put /apps/shop/removed.json {}')
       const { log, fileOf } = await runJob()
       expect(log).toMatch(/^0\n/)
       expect(await readKeys()).toBe(deployed)
       expect(readFileSync(fileOf('summary.md'), 'utf8')).toBe(summary)
-      expect(await tsctl(`find / --from ${fileOf('shop.db')} --name mail.json`)).toBe(
+      expect(await tsctl.ok(`find / --from ${fileOf('shop.db')} --name mail.json`)).toBe(
         '/apps/shop/mail.json\n',
       )
     }
@@ -98,7 +95,7 @@ for (const program of ['tsctl', 'etcd'] as const) {
         (name) => `role grant-permission ci readwrite /${name}/ --prefix`,
       )
       const rest = ['user grant-role ci ci', 'put /apps/other/key {}', 'auth enable']
-      for (const line of [...setup, 'role add ci', ...grants, ...rest]) await tsctl(line)
+      for (const line of [...setup, 'role add ci', ...grants, ...rest]) await tsctl.ok(line)
     })
     afterAll(() => cluster?.[Symbol.asyncDispose]())
 
@@ -106,9 +103,9 @@ for (const program of ['tsctl', 'etcd'] as const) {
     test('the job applies the files, reports, saves a snapshot and cleans up', expectSuccess)
 
     test('the job keeps the registration of a running program, and succeeds', async () => {
-      await tsctl('put /apps/shop/instance {} --ttl 1h')
+      await tsctl.ok('put /apps/shop/instance {} --ttl 1h')
       expect((await runJob()).log).toMatch(/^0\n/)
-      expect(await tsctl('del /apps/shop/instance')).toBe('1\n')
+      expect(await tsctl.ok('del /apps/shop/instance')).toBe('1\n')
     })
 
     test.each<[string, JobChanges, RegExp]>([

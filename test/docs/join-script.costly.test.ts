@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { describe, expect, test } from 'vitest'
-import { liveTsctl } from '../support/cli/live-tsctl.js'
+import { createTsctl } from '../support/cli/tsctl.js'
 import { readCodeBlocks } from '../support/code-blocks.js'
 import { programCommand } from '../support/programs/program.js'
 import { needsBash } from '../support/programs/system-programs.js'
@@ -47,22 +47,22 @@ for (const program of ['tsctl', 'etcd'] as const) {
     test('the script can be killed after each step and run again', options, async () => {
       await using cluster = await startProcessCluster({ programs: [program] })
       const [endpoint = ''] = cluster.endpoints
-      const tsctl = liveTsctl(() => ({ endpoint }))
-      await tsctl('put', 'k', 'v')
+      const tsctl = createTsctl({ server: endpoint })
+      await tsctl('put k v')
       for (const size of [2, 3]) {
-        expect(await tsctl('status', '--timeout=1m', '--count=3')).toMatch(/^7/)
+        expect(await tsctl.summary('status --timeout=1m --count=3')).toMatch(/^7/)
         const member = await cluster.newMember(program)
         const ids = new Set<string>()
         const killed = steps.map((_, index) => steps.toSpliced(index + 1, 0, 'kill -9 $$'))
         for (const lines of [...killed, size === 3 ? [...steps, gate] : steps]) {
           const { end, stderr } = await runScript(lines, member, endpoint)
           expect(end, stderr).toBe(killed.includes(lines) ? 'SIGKILL' : 0)
-          ids.add(await tsctl('member', 'list', '--columns=id'))
+          ids.add(await tsctl.summary('member list --columns=id'))
         }
         expect(ids.size).toBe(1)
-        expect(await liveTsctl(() => member)('get', 'k')).toBe('0 | k\nv')
+        expect(await createTsctl({ server: member }).summary('get k')).toBe('0 | k\nv')
       }
-      expect(await tsctl('member', 'list', '--columns=isLearner')).toBe('0 | false\nfalse\nfalse')
+      expect(await tsctl.summary('member list --columns=isLearner')).toBe('0 | false\nfalse\nfalse')
 
       // A member that is down does not keep another one from starting.
       const [, second, third] = cluster.members
@@ -73,15 +73,16 @@ for (const program of ['tsctl', 'etcd'] as const) {
     test.each(['learner', 'voter'])('racing runs add one %s', options, async (role) => {
       await using cluster = await startProcessCluster({ programs: [program] })
       const [endpoint = ''] = cluster.endpoints
-      const tsctl = liveTsctl(() => ({ endpoint }))
+      const tsctl = createTsctl({ server: endpoint })
       const member = await cluster.newMember(program)
       const args = ['member', 'add', 'm2', `--peer-urls=${member.peerUrl}`, '--if-absent']
-      const add = () => tsctl(...args, `--learner=${role === 'learner'}`, '--command-timeout=10s')
+      const add = () =>
+        tsctl.summary(args, `--learner=${role === 'learner'}`, '--command-timeout=10s')
       const results = [...(await Promise.all([add(), add(), add()])), await add()]
       const distinct = new Set(results.map((text) => text.replace('already ', '')))
       expect([...distinct]).toEqual([expect.stringMatching(/^0 \| Member/)])
       await member.start(flagsOf(results.at(-1) ?? ''))
-      expect(await tsctl('status', '--wait=1m', '--count=2', '--count-only')).toMatch(/^0 \| 2/)
+      expect(await tsctl.summary('status --wait=1m --count=2 --count-only')).toMatch(/^0 \| 2/)
     })
   })
 }

@@ -52,7 +52,7 @@ afterEach(() => {
   vi.unstubAllEnvs()
 })
 
-async function tsctl(line: string, env: Env = {}): Promise<string> {
+async function outputOf(line: string, env: Env = {}): Promise<string> {
   const { code, stdout, lastError } = await tsctlTool.run(line.split(' '), { TZ: 'UTC', ...env })
   expect(code, `${line}: ${lastError}`).toBe(0)
   return Buffer.from(stdout, 'latin1').toString()
@@ -137,7 +137,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
   async function expectOutputs(layout: Layout, location: string, env: Env = {}): Promise<void> {
     for (const [line, expected] of Object.entries(recording.outputs[layout])) {
       if (!thoroughLayouts.includes(layout) && !essentialLine.test(line)) continue
-      const output = await tsctl(line.replace('BACKUP', location), env)
+      const output = await outputOf(line.replace('BACKUP', location), env)
       expect(normalizeOutput(output, { location }), line).toBe(withCurrentWording(expected))
     }
   }
@@ -146,8 +146,8 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
   async function expectToContinue(location: string, bucketEnv: Env = {}): Promise<void> {
     await using server = await startEmbedded({ dataDir: await unpack('cluster') })
     const env = { ...bucketEnv, ETCDCTL_ENDPOINTS: server.endpoint }
-    const status = async () => JSON.parse(await tsctl(`backup status ${location} -w json`, env))
-    await tsctl('put app/a continued', env)
+    const status = async () => JSON.parse(await outputOf(`backup status ${location} -w json`, env))
+    await outputOf('put app/a continued', env)
     await using writer = startFollowing(location, env)
     await expect
       .poll(writer.log, polling)
@@ -155,10 +155,10 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
     const continued = { revision: recording.revision + 1, gaps: 1, problems: 0 }
     await expect.poll(status, polling).toMatchObject([continued])
     const value = `get app/a --print-value-only --snapshot ${location}`
-    expect(await tsctl(value, env)).toBe('continued\n')
-    expect(await tsctl(`${value}@10`, env)).toBe('3\n')
-    expect(await tsctl(`backup status ${location}`, env)).toMatch(/^histories +2:/m)
-    await tsctl(`backup verify ${location} --live`, env)
+    expect(await outputOf(value, env)).toBe('continued\n')
+    expect(await outputOf(`${value}@10`, env)).toBe('3\n')
+    expect(await outputOf(`backup status ${location}`, env)).toMatch(/^histories +2:/m)
+    await outputOf(`backup verify ${location} --live`, env)
   }
 
   async function fillBucket(): Promise<FilledBucket> {
@@ -258,8 +258,8 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
       const content = await readFile(file, 'utf8')
       await writeFile(file, content.replace(recording.endpoint, server.endpoint))
     }
-    await tsctl(rollback, env)
-    const rows = (await tsctl('export', env)).trim().split('\n').slice(1, -1)
+    await outputOf(rollback, env)
+    const rows = (await outputOf('export', env)).trim().split('\n').slice(1, -1)
     expect(rows.map((row) => JSON.parse(row))).toEqual([
       { key: 'app/a', value: '3' },
       { key: 'app/b', value: '1' },
