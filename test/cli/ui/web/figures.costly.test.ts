@@ -3,7 +3,7 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { put } from '../../../data/backup/random-writes.js'
-import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -22,8 +22,9 @@ describeWithBrowser('the figures of the web UI', () => {
   async function openView(view: string, setup: readonly string[], { path = '', env = {} } = {}) {
     const server = await startEmbedded({ storage: 'memory' })
     onTestFinished(() => server[Symbol.asyncDispose]())
-    const tsctl = liveTsctl(() => server)
-    const run = async (line: string) => expect(await tsctl(...line.split(' ')), line).toMatch(/^0/)
+    const tsctl = createTsctl({ server })
+    const run = async (line: string) =>
+      expect(await tsctl.summary(line.split(' ')), line).toMatch(/^0/)
     for (const line of setup) await run(line)
     const uiServer = await startWebUiServer(['ui', path], {
       ETCDCTL_ENDPOINTS: server.endpoint,

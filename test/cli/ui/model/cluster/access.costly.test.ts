@@ -18,7 +18,7 @@ import {
 } from '../../../../../src/protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../../../src/protocol/etcd/rpc-errors.js'
 import { connect } from '../../../../../src/sdk/client/client.js'
-import { liveTsctl } from '../../../../support/cli/live-tsctl.js'
+import { createTsctl } from '../../../../support/cli/tsctl.js'
 import { connected } from '../../../../support/clients/connecting.js'
 import { createManualClock } from '../../../../support/clocks/manual-clock.js'
 import { startEmbedded } from '../../../../support/servers/embedded.js'
@@ -27,8 +27,8 @@ import { needsEtcd, startRealEtcd } from '../../../../support/servers/real-etcd.
 const startBundled = () => startEmbedded({ storage: 'memory' })
 
 async function runLines(server: { endpoint: string }, lines: readonly string[]): Promise<void> {
-  const tsctl = liveTsctl(() => server)
-  for (const line of lines) expect(await tsctl(...line.split(' ')), line).toMatch(/^0/)
+  const tsctl = createTsctl({ server })
+  for (const line of lines) expect(await tsctl.summary(line.split(' ')), line).toMatch(/^0/)
 }
 
 async function logIn({ endpoint }: { endpoint: string }, name: string): Promise<Connection> {
