@@ -15,7 +15,7 @@ import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { argToBytes, bytesToArg, type CommandContext, type Environment } from '../../command.js'
 import { parseGoDurationMs } from '../../command-line/arguments/flag-values.js'
 import { parseCommandLine } from '../../command-line/arguments/parse.js'
-import { locateContextsFile, selectContext } from '../../command-line/flags/contexts-location.js'
+import { locateContextsFile } from '../../command-line/flags/contexts-location.js'
 import { resolveSettings } from '../../command-line/flags/settings.js'
 import type { ResolvedCommand } from '../../command-line/resolve-command.js'
 import {
@@ -26,7 +26,7 @@ import {
 import { zeroPaddedId } from '../../output/text/numbers.js'
 import { resolveConnectOptions } from '../../runtime/cluster/connect-options.js'
 import { contextConnectOptions } from '../../runtime/command-run/other-cluster.js'
-import { loadSelectedContext } from '../../runtime/contexts/current.js'
+import { loadCurrentContext } from '../../runtime/contexts/current.js'
 import { readContexts } from '../../runtime/contexts/file.js'
 
 /** The default timeout of the login and of each request. A distant cluster needs most of it. */
@@ -114,8 +114,7 @@ async function resolveWithoutPrompt(
   { remainingArgs, flags }: ResolvedCommand,
 ): Promise<ConnectOptions> {
   const parsed = parseCommandLine(remainingArgs, flags)
-  const selection = selectContext({ parsed, env, program })
-  const context = selection && (await loadSelectedContext(selection, env))
+  const context = await loadCurrentContext({ parsed, env, program })
   const settings = resolveSettings({ parsed, env }, context)
   // An empty password makes the connection skip authentication instead of prompting.
   const deps = {

@@ -1,13 +1,10 @@
 // This module resolves the global flags of one run, with the context that applies to it.
 
 import { once } from '../../../platform/once.js'
-import {
-  type ContextSelectionInput,
-  selectContext,
-} from '../../command-line/flags/contexts-location.js'
+import type { ContextSelectionInput } from '../../command-line/flags/contexts-location.js'
 import type { ClusterContext, Settings } from '../../command-line/flags/global-flags.js'
 import { formatDebugSettings, resolveSettings } from '../../command-line/flags/settings.js'
-import { loadSelectedContext } from '../contexts/current.js'
+import { loadCurrentContext } from '../contexts/current.js'
 import type { OutputState } from '../streams/io.js'
 
 /**
@@ -18,11 +15,10 @@ export async function loadSettings(
   input: ContextSelectionInput & { readonly isServer?: boolean | undefined },
   output: OutputState,
 ): Promise<() => Settings> {
-  const selection = input.isServer ? undefined : selectContext(input)
   let context: ClusterContext | undefined
   let failure: unknown
   try {
-    context = selection && (await loadSelectedContext(selection, input.env))
+    if (!input.isServer) context = await loadCurrentContext(input)
   } catch (error) {
     failure = error
   }

@@ -3,7 +3,9 @@
 import type { Environment } from '../../command-line/arguments/program.js'
 import {
   type ContextSelection,
+  type ContextSelectionInput,
   locateContextsFile,
+  selectContext,
 } from '../../command-line/flags/contexts-location.js'
 import type { ClusterContext } from '../../command-line/flags/global-flags.js'
 
@@ -15,4 +17,9 @@ export async function loadSelectedContext(
   const { loadContext } = await import('./file.js')
   const context = await loadContext(locateContextsFile(env), name)
   return isGuardOnly && context ? { ...context, isGuardOnly } : context
+}
+
+export async function loadCurrentContext(input: ContextSelectionInput) {
+  const selection = selectContext(input)
+  return selection && loadSelectedContext(selection, input.env)
 }

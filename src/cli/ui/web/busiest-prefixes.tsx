@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, formatKeyCount, formatRate, parentDirectory } from '../model/format.js'
 import type { ClusterActivity, PrefixActivity, PrefixOrder } from '../model/protocol.js'
-import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
+import { CopyableCommand, ErrorMessage, Icon, renderRemedy, ScrollArea } from './components.js'
 import { useApp } from './hooks.js'
 import { formatRoute } from './route.js'
 
@@ -72,11 +72,7 @@ export function BusiestPrefixes({
           <p>
             <Icon name="warning" /> {escapeInvisible(message)}
           </p>
-          {remedy?.split('\n').map((line) => (
-            <p key={line} class="dim wrap">
-              {escapeInvisible(line)}
-            </p>
-          ))}
+          {renderRemedy(remedy)}
         </div>
       ))}
       <CopyableCommand

@@ -17,7 +17,7 @@ import type {
 } from '../model/protocol.js'
 import { BackupSummary } from './backup-status.js'
 import { BusiestPrefixes } from './busiest-prefixes.js'
-import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
+import { CopyableCommand, ErrorMessage, Icon, renderRemedy, ScrollArea } from './components.js'
 import { memberState } from './health-bar.js'
 import { useApp } from './hooks.js'
 import { type Plot, Plots } from './plots.js'
@@ -270,10 +270,6 @@ const ProblemFinding = ({
     <p>
       <Icon name="warning" /> <b>{step}</b>: {escapeInvisible(seen)}
     </p>
-    {remedy?.split('\n').map((line) => (
-      <p key={line} class="dim wrap">
-        {escapeInvisible(line)}
-      </p>
-    ))}
+    {renderRemedy(remedy)}
   </div>
 )

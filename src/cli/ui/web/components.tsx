@@ -208,3 +208,10 @@ export const ErrorMessage = ({
 )
 
 export const formatKeyCount = (count: number): string => formatCount(count, 'key')
+
+export const renderRemedy = (remedy: string | undefined): JSX.Element[] | undefined =>
+  remedy?.split('\n').map((line) => (
+    <p key={line} class="dim wrap">
+      {escapeInvisible(line)}
+    </p>
+  ))

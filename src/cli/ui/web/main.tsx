@@ -122,8 +122,9 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const needsHealth = sessionInfo.kind === 'cluster' && (isReady || route.view !== 'keys')
   const { cluster, backup } = useClusterHealth(needsHealth, outage)
   const timeline = useTimeline({ revision, isReady, liveUpdate, sessionInfo })
+  const [writes, setWrites] = useState<readonly WriteResult[]>(sessionInfo.writes)
   const history = useQuery('history', route.key === undefined ? undefined : { key: route.key }, {
-    version: timeline?.oldest,
+    version: `${timeline?.oldest} ${writes.length}`,
     debounceMs: historyDebounceMs,
   })
   const liveness = describeLiveness(
@@ -134,7 +135,6 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [intent, setIntent] = useState<ChangeIntent>()
   const [editing, setEditing] = useState<AppState['editing']>()
   const [command, setCommand] = useState<string>()
-  const [writes, setWrites] = useState<readonly WriteResult[]>(sessionInfo.writes)
   // The history of a file can be slow to read, so it is searched only on request.
   const needsDeleted = route.showsDeleted || (isReady && sessionInfo.kind === 'cluster')
   const deletedParams = { prefix: route.in, isRecent: !route.showsDeleted }

@@ -153,13 +153,15 @@ export function PlanActions({
   const isWriting = writeState === 'running'
   const [failure, setFailure] = useState<string>()
   const isOpen = useRef(true)
-  useLayoutEffect(
-    () => () => {
+  useLayoutEffect(() => {
+    // An unconfirmed outcome belongs to one preview.
+    const forgetOutcome = () => setWriteState((state) => (state === 'running' ? state : undefined))
+    forgetOutcome()
+    return () => {
       isOpen.current = false
-      setWriteState((state) => (state === 'running' ? state : undefined))
-    },
-    [],
-  )
+      forgetOutcome()
+    }
+  }, [])
   useEffect(() => setFailure(undefined), [intent])
   useEffect(() => setCommand(plan?.command), [plan?.command, setCommand])
   const count = (plan?.writtenCount ?? 0) + (plan?.deletedCount ?? 0)

@@ -4,10 +4,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { withRouteNotes } from '../../../../src/cli/advice/route-notes.js'
 import { parseCommandLine } from '../../../../src/cli/command-line/arguments/parse.js'
-import { selectContext } from '../../../../src/cli/command-line/flags/contexts-location.js'
 import { globalFlags } from '../../../../src/cli/command-line/flags/global-flags.js'
 import { resolveSettings } from '../../../../src/cli/command-line/flags/settings.js'
-import { loadSelectedContext } from '../../../../src/cli/runtime/contexts/current.js'
+import { loadCurrentContext } from '../../../../src/cli/runtime/contexts/current.js'
 import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
@@ -40,8 +39,7 @@ async function resolve(line: string, variables: Env = {}) {
   const args = (line.match(argPattern) ?? []).map((arg) => arg.replaceAll(quote, ''))
   const env = { ...contexts.env, ...variables }
   const parsed = parseCommandLine(args, globalFlags)
-  const selection = selectContext({ parsed, env, program: 'tsctl' })
-  const context = selection && (await loadSelectedContext(selection, env))
+  const context = await loadCurrentContext({ parsed, env, program: 'tsctl' })
   return { settings: resolveSettings({ parsed, env }, context), env }
 }
 

@@ -37,7 +37,7 @@ async function settingsFor(args: string[], variables: Record<string, string>) {
   const env = { ...contexts.env, ...variables }
   const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], registry)
   const parsed = parseCommandLine(remainingArgs, flags)
-  const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
+  const context = await loadCurrentContext({ parsed, env, program: 'tsctl' })
   return { settings: resolveSettings({ parsed, env }, context), parsed, env }
 }
 
@@ -151,7 +151,7 @@ const allowedCommands = [
 test('no string in the source suggests a command without connection flags', () => {
   const source = path.join(import.meta.dirname, '../../../../src')
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' })
-    .filter((name) => /\.tsx?$/.test(name) && !/^cli\/(help\/(?!completion)|ui\/web)\//.test(name))
+    .filter((name) => /\.tsx?$/.test(name) && !/^cli\/(help(?!\/completion)|ui\/web)\//.test(name))
     .map((name) => [name, readFileSync(path.join(source, name), 'utf8')] as const)
   const violations = files.flatMap(([name, text]) =>
     text

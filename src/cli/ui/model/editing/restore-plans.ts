@@ -109,7 +109,7 @@ export async function planRestoreOfDeleted(
     }
   }
   const { steps, notes, options } = await collector.finish()
-  const targets = selection?.toTargets(prefix) ?? [directoryTarget(prefix, since)]
+  const targets = selection?.toTargets(prefix, steps) ?? [directoryTarget(prefix, since)]
   const leaseFlags = hasLeasedKeys ? collector.leaseFlags : []
   const commands = targets.map(({ path, flags }) =>
     commandArgs(['rollback'], [path], ['--deleted', ...flags, ...leaseFlags]),
@@ -202,12 +202,14 @@ class DeletedSelection {
 
   /**
    * One command suffices if the selection is everything that was deleted from some revision on.
-   * Otherwise each key needs its own.
+   * Otherwise each of `steps` needs its own, and one for another key would end the chain.
    */
-  toTargets(prefix: string): { path: string; flags: string[] }[] {
+  toTargets(prefix: string, steps: RestorePlan['steps']): { path: string; flags: string[] }[] {
     if (this.#newestOther < this.#oldestSelected && this.#oldestSelected !== Infinity)
       return [directoryTarget(prefix, this.#oldestSelected + 1)]
-    return [...this.#slashesBelow].map(([path, slashes]) => ({
+    const written = new Set(steps.map(({ key }) => bytesToArg(key)))
+    const selected = [...this.#slashesBelow].filter(([path]) => written.has(path) || !written.size)
+    return selected.map(([path, slashes]) => ({
       path,
       flags: singleKeyFlags(path, slashes),
     }))

@@ -14,7 +14,8 @@ export async function locatePath(
 ): Promise<PathLocation> {
   const kvs = path === '' ? [] : await source.get([argToBytes(path)]).catch(ignoreDenial)
   const key = kvs?.[0] && path
-  const isGranted = readablePaths.some((it) => it.isDirectory && it.path === path)
+  const isListed = (name: string) => readablePaths.some((it) => it.isDirectory && it.path === name)
+  const isGranted = isListed(path) && !isListed(`${path}/`)
   // A key that is named like a directory is listed in that directory.
   if (isGranted || path === '' || path.endsWith('/')) return { prefix: path, key }
   return { prefix: key === undefined ? `${path}/` : directoryOfKey(key, readablePaths), key }

@@ -235,8 +235,11 @@ export function createTextMatcher({
   const regex = new RegExp(text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'iu')
   // Decoding as latin1 is much faster, and suffices to find ASCII.
   const isAscii = argToBytes(text).every((byte) => byte < 0x80)
-  const containsText = (data: Buffer): boolean =>
-    regex.test(isAscii ? data.toString('latin1') : bytesToArg(data))
+  // `bytesToArg()` is slow for binary values, and only a text with invalid UTF-8 needs it.
+  const decode = /\p{Surrogate}/u.test(text)
+    ? bytesToArg
+    : (data: Buffer) => data.toString(isAscii ? 'latin1' : 'utf8')
+  const containsText = (data: Buffer): boolean => regex.test(decode(data))
   const containsEscapedText = (data: Buffer): boolean =>
     data.includes('\\') && regex.test(JsonText.parse(data.toString())?.unescaped().text ?? '')
   return ({ key, value }) =>

@@ -80,6 +80,12 @@ async function* listPaths(
     const key = isDirectory ? next : (await kv.range(request, call)).kvs[0]?.key
     if (key === undefined) return
     const directory = largestDirectory(key, range)
+    // A grant of `/app` is mostly meant for `/app/`, which its own listing would not show.
+    if (directory !== undefined && !bytesToArg(directory).endsWith('/')) {
+      const below = prefixRange(Buffer.concat([directory, Buffer.from('/')]))
+      const { kvs } = await kv.range({ ...request, ...below }, call)
+      if (kvs.length > 0) yield { path: bytesToArg(below.key), isDirectory: true }
+    }
     // A single key that ends with a slash would be taken for a readable directory.
     const path = bytesToArg(directory ?? key)
     if (directory !== undefined || !path.endsWith('/'))

@@ -105,8 +105,11 @@ export class SourceCache {
   async #rejectReplacedFile(): Promise<void> {
     const { spec, ctx } = this.#deps
     if (spec?.kind !== 'path' || this.#fingerprint?.isBackup !== false) return
-    if ((await describeFile(spec.path, ctx)) !== this.#fingerprint.text)
-      throw new ScreenError(`${spec.path} has changed since it was opened; reload to reread it`)
+    const current = await describeFile(spec.path, ctx)
+    // A deleted file stays readable while it is open.
+    if (current === '' || current === this.#fingerprint.text) return
+    const advice = 'reload the page, or in `browse` press c and open it again'
+    throw new ScreenError(`${spec.path} has changed since it was opened; ${advice}`)
   }
 
   /**
@@ -115,10 +118,6 @@ export class SourceCache {
    */
   async clear(): Promise<void> {
     await this.#evict([...this.#sources.keys()])
-  }
-
-  close(): Promise<void> {
-    return this.clear()
   }
 
   #getOrOpen(moment: Moment): Promise<Source> {
@@ -160,12 +159,10 @@ interface Fingerprint {
 }
 
 async function readFingerprint(path: string, ctx: CommandContext): Promise<Fingerprint> {
-  const [{ isBackup }, { openStore }] = await Promise.all([
-    import('../../../../data/keyspace/backups/backup-source.js'),
-    import('../../../../data/backup/store/open-store.js'),
-  ])
+  const { isBackup } = await import('../../../../data/keyspace/backups/backup-source.js')
   if (!(await isBackup(path, ctx.files)))
     return { isBackup: false, text: await describeFile(path, ctx) }
+  const { openStore } = await import('../../../../data/backup/store/open-store.js')
   const files = await (await openStore(path, ctx)).list()
   return { isBackup: true, text: files.map(({ name, size }) => `${name} ${size}`).join() }
 }
@@ -176,7 +173,9 @@ async function describeFile(path: string, { files }: CommandContext): Promise<st
   // The path below is invalid if `member` is a file, as it may be in an export.
   const database = own?.isDirectory && (await files.stat(`${path}/member/snap/db`).catch(() => {}))
   const stat = database || own
-  return `${stat?.inode} ${stat?.size} ${stat?.modifiedNs}`
+  if (stat === undefined) return ''
+  // The time of a folder also changes with an editor's temporary files.
+  return stat.isDirectory ? `${stat.inode}` : `${stat.inode} ${stat.size} ${stat.modifiedNs}`
 }
 
 function specAtMoment(spec: SourceSpec | undefined, at: Moment): SourceSpec | undefined {

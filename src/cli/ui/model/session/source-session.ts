@@ -165,8 +165,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   return {
     methods: withFailureHandler(fail, {
       async start({ includeRows = false }) {
-        // Space begins with the current sizes in a page that has just been loaded.
-        await cluster.methods.discardCopy({})
+        // A page that has just been loaded gets current sizes, without waiting for a download.
+        cluster.methods.discardCopy({}).catch(() => undefined)
         const info = await start()
         const { prefix, key: near, at } = info
         const params = { prefix, near, after: undefined, at, max: initialRowCount }
@@ -199,7 +199,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     async close() {
       live.close()
       await cluster.close()
-      await cache.close()
+      await cache.clear()
     },
   }
 }

@@ -136,6 +136,22 @@ test.each([
   })
 })
 
+test('the command for a selection passes over a key whose lease has ended', async () => {
+  const [ended, live] = [await cluster.grantLease(), await cluster.grantLease()]
+  for (const key of ['/app/a', '/app/b']) await cluster.put(key, 'v')
+  await cluster.run('put', '/app/ended', 'v', '--lease', ended)
+  await cluster.run('put', '/app/live', 'v', '--lease', live)
+  for (const key of ['/app/a', '/app/b', '/app/live']) await cluster.delete(key)
+  await cluster.run('lease', 'revoke', ended)
+  const { rows } = await cluster.ui.call('deleted', { prefix: '/app/', isRecent: false })
+  const since = Number(rows.find(({ key }) => key === '/app/a')?.revisionBefore) + 1
+  const intent = { what: 'undelete', prefix: '/app/', keys: ['/app/a'], since } as const
+  expect(await writeBothWays({ ...intent, include: ['leased'] })).toEqual({
+    '/app/a': 'v',
+    '/app/live': 'v (leased)',
+  })
+})
+
 test('restores a prefix without a final slash, as its command does', async () => {
   for (const key of ['svc-a', 'svc-b/c', 'svcs']) await cluster.put(key, 'old')
   const at = String(cluster.revision())

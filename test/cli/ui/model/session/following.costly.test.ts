@@ -1,6 +1,6 @@
 // These tests check how a session follows its source: a backup that is being written, the history
 // of a cluster together with its backup, and the limit of a search.
-import { copyFile, mkdir, rename, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SearchBatch } from '../../../../../src/cli/ui/model/protocol.js'
@@ -58,9 +58,19 @@ test.each([
   await ui.call('start', {})
   expect((await ui.call('value', { key, at: undefined }))?.stored).toBe('old')
   await replace(newer, file)
-  await expect(ui.call('value', { key, at })).rejects.toThrow('reload to reread it')
+  await expect(ui.call('value', { key, at })).rejects.toThrow('reload the page')
   await ui.call('start', {})
   expect((await ui.call('value', { key, at: undefined }))?.stored).toBe('new')
+})
+
+test('a file that is deleted, as by a rotation, stays readable', async () => {
+  const file = path.join(testDir(), 'rotated.db')
+  await run('put /rotated old')
+  await run(`snapshot save ${file}`)
+  await using ui = await startWebUiServer(['ui', '--from', file])
+  await ui.call('start', {})
+  await rm(file)
+  expect((await ui.call('value', { key: '/rotated', at: undefined }))?.stored).toBe('old')
 })
 
 test('a reload drops the copy that Space has measured', async () => {

@@ -18,5 +18,5 @@ test('the same text gives a later revision after some time', async () => {
   expect(await cache.resolve('20s')).toBe(43)
   now += 5000
   expect(await cache.resolve('20s')).toBe(48)
-  await cache.close()
+  await cache.clear()
 })

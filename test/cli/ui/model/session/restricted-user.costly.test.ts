@@ -62,6 +62,8 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
     await asRoot('role revoke-permission reader /app/ --prefix')
     await expect(ui.call('counts', { prefixes: ['/app/'], at: undefined })).rejects.toThrow()
     await live.waitFor(({ rows }) => rows === undefined)
+    // A change before the new watch has started would arrive as another reload, without its key.
+    await live.waitFor(({ outage }) => outage === undefined)
     await asRoot('put /app/mode secret')
     await asRoot('put /db/host new')
     const keys: string[] = []
@@ -93,6 +95,13 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
       expect(await ui.call('locate', { path: key, at: undefined })).toEqual({ prefix, key })
     },
   )
+
+  test('a grant of /app opens /app/, and offers the other keys too', async () => {
+    const { ui, asRoot } = await startUi(['/app'], ['/app --prefix'])
+    await asRoot('put /apple 1')
+    const { prefix, readablePaths } = await ui.call('start', {})
+    expect([prefix, readablePaths?.map(({ path }) => path)]).toEqual(['/app/', ['/app/', '/app']])
+  })
 
   test('reports a changed password as a rejected login', async () => {
     const { ui, changePassword } = await startUi([], ['/app/ --prefix'])
