@@ -6,10 +6,12 @@ import { startWebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { readStream, setUpRestrictedUser, subscribe } from '../../live-fixture.js'
 
 function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDisposable>): void {
-  async function startUi(args: readonly string[], grants: readonly string[]) {
+  /** The UI reads its first keys at once, and gets any change after `setup` only from its watch. */
+  async function startUi(args: readonly string[], grants: readonly string[], setup: string[] = []) {
     const server = await start()
     onTestFinished(async () => server[Symbol.asyncDispose]())
     const { userEnv, ...root } = await setUpRestrictedUser(server.endpoint, grants)
+    for (const line of setup) await root.asRoot(line)
     const ui = await startWebUiServer(['ui', ...args], userEnv)
     onTestFinished(() => ui[Symbol.asyncDispose]())
     return { ui, ...root }
@@ -77,9 +79,8 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
   test.each([[[]], [['svc-']]])(
     'uses a granted prefix without a final slash: ui %j',
     async (args) => {
-      const { ui, asRoot } = await startUi(args, ['svc- --prefix'])
-      for (const key of ['svc-a/x', 'svc-b', 'svc-gone']) await asRoot(`put ${key} needle`)
-      await asRoot('del svc-gone')
+      const puts = ['svc-a/x', 'svc-b', 'svc-gone'].map((key) => `put ${key} needle`)
+      const { ui } = await startUi(args, ['svc- --prefix'], [...puts, 'del svc-gone'])
       const { prefix, rows } = await ui.call('start', { includeRows: true })
       expect([prefix, rows?.rows.map(({ key }) => key)]).toEqual(['svc-', ['svc-a/x', 'svc-b']])
       const now = { prefix, at: undefined }
@@ -97,8 +98,7 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
   )
 
   test('a grant of /app opens /app/, and offers the other keys too', async () => {
-    const { ui, asRoot } = await startUi(['/app'], ['/app --prefix'])
-    await asRoot('put /apple 1')
+    const { ui } = await startUi(['/app'], ['/app --prefix'], ['put /apple 1'])
     const { prefix, readablePaths } = await ui.call('start', {})
     expect([prefix, readablePaths?.map(({ path }) => path)]).toEqual(['/app/', ['/app/', '/app']])
   })
