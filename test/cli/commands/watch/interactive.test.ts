@@ -51,13 +51,19 @@ test.each(flags)('--$name on an input line', async (flag) => {
   }
 })
 
-/** The output format reads the decoding flags, so they apply to all watches of a session. */
-const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'show-managed-fields']
+/** The output format reads --decode, so it applies to all watches of a session. */
+const sessionFlags = ['interactive', 'decode']
+
+test('the flags that modify --decode apply to a session too', async () => {
+  const result = await runSession(['--decode', '--show-managed-fields'], 'watch a')
+  expect([result.code, result.stderr]).toEqual([3, ''])
+})
 
 test.each(flags)('--$name on the command line', async (flag) => {
   const { name } = flag
   const { code, stderr } = await runSession([toArg(flag)], 'watch a')
-  const refusal = expect.stringContaining(`--${name} has no effect with --interactive`)
+  const problem = flag.option.neededFlag ? 'needs --decode' : 'has no effect with --interactive'
+  const refusal = expect.stringContaining(`--${name} ${problem}`)
   expect([code, stderr]).toEqual(sessionFlags.includes(name) ? [3, ''] : [128, refusal])
   if (!etcdctlFlags.includes(name)) return
   expect(await runSession([toArg(flag)], 'watch a', 'etcdctl')).toEqual(
