@@ -69,8 +69,12 @@ describeWithBrowser('the web UI on a busy cluster', () => {
     const leader = await cluster.leader()
     await leader.stop()
     await leader.start()
-    expect(await cluster.leader()).not.toBe(leader)
-    await run('put /app/mode third')
+    const successor = await cluster.leader()
+    expect(successor).not.toBe(leader)
+    // A member loses the writes that it forwards before its peer connections are open again. Its
+    // linearizable read shows that they are.
+    await commandRunner({ ETCDCTL_ENDPOINTS: successor.endpoint })('put /app/mode third')
+    await commandRunner({ ETCDCTL_ENDPOINTS: leader.endpoint })('get /app/mode')
     await value.getByText('third').waitFor()
 
     await changes.getByText('first', { exact: true }).click()
