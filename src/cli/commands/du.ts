@@ -85,7 +85,7 @@ export const duCommand = defineCommand({
 
 const totalColumn: Column<EntryUsage> = { name: 'size', value: totalBytes }
 
-/** Of equal entries the largest comes first, and then the first path by its bytes. */
+/** Entries that compare as equal are ordered by descending size, and then by their paths. */
 const tieBreakers: readonly Column<EntryUsage>[] = [
   { name: 'size', value: (usage) => -totalBytes(usage) },
   { name: 'name', kind: idKind, value: ({ path }) => path },
