@@ -51,10 +51,13 @@ function findFlagAsRangeEnd(line: DeclaredLine): string | undefined {
   const previous = line.typedFlags.findLast((it) => it.positionalsBefore === index)
   const isSwitch = line.flags.some(({ name, isBoolean }) => isBoolean && name === previous?.name)
   const isValue = isSwitch && (end === 'true' || end === 'false')
-  if (!isValue && end !== 'prefix' && end !== 'from-key') return undefined
-  const meant = isValue ? `--${previous?.name}=${end}` : `--${end}`
+  const assigned = line.flags.find(({ name }) => end.startsWith(`${name}=`))
+  if (!isValue && !assigned && end !== 'prefix' && end !== 'from-key') return undefined
+  // The value of a flag may be a secret.
+  const shown = assigned ? `${assigned.name}=VALUE` : end
+  const meant = isValue ? `--${previous?.name}=${end}` : `--${shown}`
   const literal = 'put the flags first, and `--` before the keys'
-  return `${end} would be the end of a range; write ${meant}, or for that range, ${literal}`
+  return `${shown} would be the end of a range; write ${meant}, or for that range, ${literal}`
 }
 
 function findMisreadRange(line: DeclaredLine): string | undefined {

@@ -114,6 +114,7 @@ const refusals: Mistake[] = [
   ['get /app/ prefix', 128, 'write --prefix', 'get -- /app/ prefix'],
   ['get /app/a --keys-only false', 128, '--keys-only=false', 'get /app/a false'],
   ['get /app/ from-key', 128, 'write --from-key', 'get /app/ --from-key'],
+  ['get /app/a password=s3cret', 128, '--password=VALUE', 'get /app/a other=s3cret'],
   ['get /a /b /c', 128, '1 argument too many', 'get /a /b'],
   ['endpoint health SERVER', 128, '--endpoints URL', 'endpoint health --endpoints SERVER'],
   ['defrag m2', 128, '--endpoints URL', 'defrag --endpoints SERVER'],
