@@ -60,7 +60,10 @@ export const anyPrefix = emptyMeans('itself', textOf('prefix'))
 
 /** A pattern that replaced an earlier one would hide keys from a check, or delete too many. */
 export function onlyPattern(text: string, previous?: unknown): string {
-  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
+  if (previous !== undefined)
+    throw new ValueError(
+      'only one pattern is allowed; remove one, or combine them in a regular expression',
+    )
   return text
 }
 

@@ -49,11 +49,12 @@ export function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<nev
       return likelyMistake(`a condition compares whole keys, such as ${displayText(value)}`)
     if (jsonString && typeof value === 'object' && fieldText(value).includes(jsonString))
       return likelyMistake(`${name} has ${jsonString} only inside JSON; name the field that has it`)
+    const synonym = synonyms.find((it) => it.isEqual(value))
     const difference =
       (typeof value === 'string'
         ? findNearMatch(value)
         : typeof value === 'object' && findInItems(value)) ||
-      (synonyms.some((it) => it.isEqual(value)) && 'its spelling') ||
+      (synonym && `its spelling; write ${synonym.bytes}`) ||
       (mayHaveOtherForm(value) && isSameWord(`${fieldText(value)}`, typed) && 'its spelling')
     if (!difference) return undefined
     return likelyMistake(

@@ -65,7 +65,9 @@ export function createEqualityTest<Row>(
   const findMisspelling = findsMisspellings ? createMisspellingCheck(equality) : undefined
   const rival = earlier.find((it) => wantsEqual && it.wantsEqual && it.column.name === column.name)
   const texts = rival && `${displayText(rival.bytes)} and ${displayText(bytes)}`
-  const text = `${column.name} cannot be both ${texts}; a row must meet every condition`
+  const text =
+    `${column.name} cannot be both ${texts}; a row must meet every condition, ` +
+    `so for either value, write '${column.name} in (A, B)'`
   const onlyObjects = isWord(`${bytes}`) && {
     text: `${column.name} holds only objects, which equal no word; compare one of their fields`,
     severity: 'likelyMistake' as const,
@@ -149,6 +151,7 @@ function requireRecorded<Row>(column: Column<Row>, row: Row): void {
   if (column.isRecorded?.(row) !== false) return
   throw new GeneralError(
     `the source does not record ${column.name}, so a condition cannot compare it; ` +
-      'an export has no revisions or versions, and kine has no versions',
+      'an export has no revisions or versions, and kine has no versions; ' +
+      'remove the condition, or read an etcd cluster or a snapshot',
   )
 }

@@ -146,7 +146,7 @@ describe('another word for a boolean', () => {
     ]),
     [`${get} --where value.x=yes --expect-count 0`, refused],
     [`${get} --require value.x!=off`, refused],
-    [`${get} --where value.x=yes`, /^0 .*only by its spelling/],
+    [`${get} --where value.x=yes`, /^0 .*only by its spelling; write true/],
     [`${get} --where value.x=unknown --expect-count 0`, '0'],
     [`${del} --where value.x!=true`, '0 | 1', '1'],
     [`${del} --where value.x!=yes --literal`, '0 | 2'],
@@ -202,7 +202,9 @@ describe('a word that is inside JSON', () => {
 })
 
 test.each(['--name', '--regex', '--value', '--text'])('find refuses a second %s', async (flag) => {
-  expect(await select(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(/only one pattern/)
+  expect(await select(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(
+    /only one pattern.*combine/,
+  )
 })
 
 describe('a value that is not UTF-8', () => {
@@ -336,7 +338,7 @@ describe('an operator or a direction in another syntax', () => {
 describe('two different = on one field', () => {
   const both = '--where value.x=a --where value.x=b'
   check(withField(['a', 'b']), [
-    [`${get} ${both}`, /^4 \| Error: value.x cannot be both a and b/],
+    [`${get} ${both}`, /^4 \| Error: value.x cannot be both a and b.*'value.x in \(A, B\)'/],
     [`${get} ${both} --literal`, /^4 /],
     [`${del} ${both}`, /^4 .*nothing deleted/, '1 2'],
     [`${get} --where value.x=a --where value.x=a`, '0 | 1'],

@@ -223,7 +223,11 @@ test('a field that the source does not record can be printed, but not compared',
   for (const command of ['get /j/ --prefix', 'find /j']) {
     for (const condition of ['version<5', 'modRevision>1', 'createRevision=2', 'version!=1']) {
       const { code, stdout, stderr } = await fromExport(`${command} --where ${condition}`)
-      expect([code, `${stdout}`, stderr]).toEqual([1, '', expect.stringContaining('not record')])
+      expect([code, `${stdout}`, stderr]).toEqual([
+        1,
+        '',
+        expect.stringMatching(/not record.*remove the condition/),
+      ])
     }
     const kept = await fromExport(`${command} --sort-by modRevision`)
     expect([kept.code, `${kept.stdout}`]).toEqual([0, 'a\nb\n'])
