@@ -7,9 +7,18 @@ import type { Clock } from '../../platform/time/clock.js'
 import { type Credentials, createCredentials } from './credentials.js'
 import type { Env } from './profile.js'
 
+interface ProcessDeps {
+  readonly env: Env
+  readonly clock: Clock
+}
+
+/** Returns whether an operator, a variable or `~` reaches a program that is not a shell. */
+const seemsToNeedShell = (args: readonly string[]): boolean =>
+  args[1] !== '-c' && args.some((arg) => /^([|&<>~]|\d>)|[$`]|;$/.test(arg))
+
 export async function runCredentialProcess(
   command: string,
-  { env, clock }: { env: Env; clock: Clock },
+  deps: ProcessDeps,
 ): Promise<Credentials> {
   const split = path.sep === '\\' ? splitWindowsCommand : splitPosixCommand
   const args = split(command)
@@ -18,6 +27,19 @@ export async function runCredentialProcess(
     throw new GeneralError(
       'the command begins with a variable or ~, which needs a shell: use sh -c',
     )
+  try {
+    return await runProcess(args, deps)
+  } catch (cause) {
+    if (!(cause instanceof Error) || !seemsToNeedShell(args)) throw cause
+    const advice = 'the command runs without a shell: if it needs one, use sh -c'
+    throw new GeneralError(`${cause.message}; ${advice}`, { cause })
+  }
+}
+
+async function runProcess(
+  args: readonly string[],
+  { env, clock }: ProcessDeps,
+): Promise<Credentials> {
   const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
   if (!hasSucceeded) throw new GeneralError(stderr.trim() || `${args[0]} failed without a message`)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
