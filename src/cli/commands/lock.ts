@@ -251,7 +251,9 @@ async function runLocked(
   const stdin = (passesStdin ?? !ctx.isDropIn) ? ctx.input.forChild : 'ignore'
   const exitStatus = await supervise(ctx, command, env, { stdin, termination: loss.detected })
   if (loss.isDetected) {
-    const cause = session.lost.aborted ? 'the lock was lost' : 'the lock could not be renewed'
+    const cause = session.lost.aborted
+      ? 'the lock was lost (its lease ended, or its key was deleted)'
+      : 'the lock could not be renewed'
     ctx.warning(`${cause}, so the command was terminated`)
   }
   // If the machine slept, the command may have finished without the lock.

@@ -279,7 +279,8 @@ function lockTests(
     await tsctl('lease revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
     expect(lock.stderr()).toBe(
-      'the lock was lost, so the command was terminated\nError: session expired\n',
+      'the lock was lost (its lease ended, or its key was deleted), ' +
+        'so the command was terminated\nError: session expired\n',
     )
     expect(isAlive(pid)).toBe(false)
   })
@@ -387,7 +388,8 @@ function lockTests(
     await tsctl('del --prefix', `${name}/`)
     expect([await lock.code, lock.stderr()]).toEqual([
       1,
-      'the lock was lost, so the command was terminated\nError: session expired\n',
+      'the lock was lost (its lease ended, or its key was deleted), ' +
+        'so the command was terminated\nError: session expired\n',
     ])
   })
 

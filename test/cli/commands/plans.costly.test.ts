@@ -66,7 +66,7 @@ test('rollback --changes reverts the given revisions, except for keys that chang
   await tsctl('put app/d 5')
   expect(await tsctl.summary('rollback --changes', changes)).toMatch(/^7 /)
   expect(await tsctl.summary('rollback --changes', changes, '--yes')).toBe(
-    '7 | 2 written, 1 deleted | Error: some keys were not reverted',
+    '7 | 2 written, 1 deleted | Error: some keys were not reverted; check them, or leave them out with a narrower prefix',
   )
   expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2 app/d=5')
 })

@@ -10,5 +10,6 @@ export function checkDryRunRefusal(
   const isReadOnly = guard?.refusal() !== undefined
   if (isReadOnly || refusal === undefined) return
   const message = `without --dry-run, this would fail with: ${refusal.message}`
-  throw new CommandError(message, { code: 'conditionNotMet' })
+  const hint = 'to preview the change without this error, use a read-only context'
+  throw new CommandError(message, { code: 'conditionNotMet', hint })
 }

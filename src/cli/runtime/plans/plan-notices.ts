@@ -113,7 +113,8 @@ export async function describeUnwantedSkips(
   const isUnwanted = async (reason: SkipReason): Promise<boolean> =>
     reasons.includes(reason) &&
     !(plan.isRollback && (await haveSkippedLeasesEnded(plan, { reason, ignoresHeldKeys: true })))
-  if (await isUnwanted('newer')) return 'some keys were not reverted'
+  if (await isUnwanted('newer'))
+    return 'some keys were not reverted; check them, or leave them out with a narrower prefix'
   if (leases !== undefined) return undefined
   const skipsLeased = reasons.includes('leasedDeletion') || (await isUnwanted('leasedWrite'))
   return skipsLeased ? skippedLeasesMessage : undefined

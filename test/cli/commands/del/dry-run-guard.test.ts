@@ -34,7 +34,8 @@ test.each([
   const refusal = lastLine(real).replace('Error: ', '')
   expect([real.code, stderr]).toEqual([
     7,
-    `Error: without --dry-run, this would fail with: ${refusal}\n`,
+    'to preview the change without this error, use a read-only context\n' +
+      `Error: without --dry-run, this would fail with: ${refusal}\n`,
   ])
 })
 

@@ -54,7 +54,7 @@ test('reverts many compacted revision ranges without opening a snapshot for each
     7,
     '29 written, 0 deleted\n',
     '1 key is not reverted, because it has been modified again since:\n  app/105\n' +
-      'Error: some keys were not reverted\n',
+      'Error: some keys were not reverted; check them, or leave them out with a narrower prefix\n',
   ])
   const { kvs } = await kv.range(prefixRange(Buffer.from('app/')))
   const theirs = ['app/105', 'app/120']
