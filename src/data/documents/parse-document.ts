@@ -62,7 +62,13 @@ export async function parseDocument(
 ): Promise<DocumentNode> {
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
-  if (jsonResult !== undefined && format !== 'yaml') throw jsonResult
+  if (jsonResult !== undefined && format !== 'yaml') {
+    await parseYamlText(text).catch((error: unknown) => {
+      throw error instanceof WrittenProblem ? jsonResult : error
+    })
+    const advice = 'if the file is not meant as JSON, name it *.yaml'
+    throw new WrittenProblem(jsonResult.line, `${jsonResult.message}; ${advice}`)
+  }
   try {
     return await parseYamlText(text, onMistake)
   } catch (error) {

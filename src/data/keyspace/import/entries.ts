@@ -103,7 +103,7 @@ async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedE
     throw error instanceof WrittenProblem ? root : error
   })
   const format = looksLikeEnv(text) ? 'env' : 'yaml'
-  const advice = `if the file is not meant as JSON, pass --format ${format}`
+  const advice = `if the file is not meant as JSON, pass --format ${format}, or name it *.${format}`
   throw new WrittenProblem(root.line, `${root.message}; ${advice}`)
 }
 

@@ -119,7 +119,12 @@ test.each([
   ['a', '{"v": [1\n2]}', 'line 2: invalid JSON', 'yaml'],
 ])('the broken JSON in %s, %j, needs --format', async (name, content, cause, format) => {
   const args = ['import', write(name, content)]
-  expect(await tsctl.summary(args, '--force')).toMatch(RegExp(`^1 .*${cause}.*--format ${format}$`))
+  expect(await tsctl.summary(args, '--force')).toMatch(
+    RegExp(`^1 .*${cause}.*--format ${format}, or name it \\*\\.${format}$`),
+  )
+  expect(await tsctl.summary('import', write(`renamed.${format}`, content), '--dry-run')).toMatch(
+    /^0 /,
+  )
   expect(await tsctl.summary(args, '--format', format, '--strict')).toBe('0 | 1 written, 0 deleted')
 })
 
@@ -402,6 +407,6 @@ test.each([
 test('auth import reads broken JSON as YAML only from a .yaml file', async () => {
   const importAs = (name: string) =>
     tsctl.summary('auth import', write(name, '{"roles": {a: []}}'), '--dry-run', '--force')
-  expect(await importAs('a.json')).toMatch(/^1 .*invalid JSON/)
+  expect(await importAs('a.json')).toMatch(/^1 .*invalid JSON.*name it \*\.yaml/)
   expect(await importAs('a.yaml')).toMatch(/^0 .*role a/)
 })
