@@ -18,9 +18,9 @@ import { startEmbedded } from '../../test/support/servers/embedded.js'
 interface BrokenExample {
   /** The command as the last release's manual has it. */
   readonly command: string
-  /** How the second cell begins in the row under "Upgrade steps" that announces the break. */
-  readonly row: string
-  /** What that row says to type. It runs after `command` has failed, and must succeed. */
+  /** The text that announces the break, in the page "Refusals" or in the newest upgrade steps. */
+  readonly announcement: string
+  /** What that text says to type. It runs after `command` has failed, and must succeed. */
   readonly replacement: string
 }
 
@@ -29,12 +29,12 @@ const brokenExamples: readonly BrokenExample[] = []
 
 const root = path.join(import.meta.dirname, '../..')
 
-/** Returns the second cell of each row of the newest upgrade steps. */
-async function readUpgradeRows(): Promise<string[]> {
-  const changelog = await readFile(path.join(root, 'CHANGELOG.md'), 'utf8')
-  const [, section = ''] = changelog.split(/^### Upgrade steps$/m)
+/** Returns the page "Refusals" and the newest upgrade steps. */
+async function readAnnouncements(): Promise<string> {
+  const read = (file: string) => readFile(path.join(root, file), 'utf8')
+  const [, section = ''] = (await read('CHANGELOG.md')).split(/^### Upgrade steps$/m)
   const [steps = ''] = section.split(/^#/m)
-  return [...steps.matchAll(/^\| [^|]+ \| (.+?) \| /gm)].map(([, cell = '']) => cell)
+  return (await read('docs/reference/strict-mode.md')) + steps
 }
 
 /** Returns the commands of each page. */
@@ -110,10 +110,10 @@ async function runExamples(
 
 const release = findLastRelease()
 if (release === undefined) throw new Error('this clone lacks the last release')
-const upgradeRows = await readUpgradeRows()
-for (const { row } of brokenExamples) {
-  if (!upgradeRows.some((cell) => cell.startsWith(row)))
-    throw new Error(`the upgrade steps have no row for ${row}`)
+const announcements = await readAnnouncements()
+for (const { announcement } of brokenExamples) {
+  if (!announcements.includes(announcement))
+    throw new Error(`neither the refusals nor the upgrade steps have "${announcement}"`)
 }
 const staleCommands = new Set(brokenExamples.map(({ command }) => command))
 let successCount = 0
