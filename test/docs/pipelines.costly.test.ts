@@ -94,7 +94,10 @@ async function prepareGitHub(endpoint: string): Promise<RunStage> {
   expect(await runStep('Install tsctl', {})).toMatch(/^0/)
   const PATH = (await readFile(pathFile, 'utf8')).replaceAll('\n', ':') + runnerPath
   const names = { plan: 'Plan', apply: 'Apply', drift: 'Check for drift' }
-  return (stage, variables) => runStep(names[stage], { PATH, ...variables })
+  return async (stage, variables = {}) => {
+    const check = await runStep('Check the endpoints', variables)
+    return check === '0\n' ? runStep(names[stage], { PATH, ...variables }) : check
+  }
 }
 
 async function prepareGitLab(endpoint: string): Promise<RunStage> {
@@ -103,7 +106,8 @@ async function prepareGitLab(endpoint: string): Promise<RunStage> {
   const { ETCD_ROOT_PASSWORD: ETCDCTL_PASSWORD, SHOP_PASSWORD } = secrets
   const env = { ...variables, ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_PASSWORD, SHOP_PASSWORD }
   // The installation is slow, so it runs only once.
-  const [install, ...otherSetup] = setup
+  const install = setup.find((line: string) => line.startsWith('npm '))
+  const otherSetup = setup.filter((line: string) => line !== install)
   expect(await runScript(install, env)).toMatch(/^0/)
   return (stage, overrides) =>
     runScript([...otherSetup, ...jobs[stage].script].join('\n'), { ...env, ...overrides })
@@ -136,6 +140,21 @@ test.each(systems)(
     expect(await runStage('drift', shortTimeouts)).toMatch(/^[12]\n.*nothing listens/s)
   },
 )
+
+test.each(systems)('the steps for %s fail without endpoints', needsBash, async (_, prepare) => {
+  const runStage = await prepare('')
+  // If the check were missing, this function would keep the step from reaching the default endpoint.
+  const fakeTsctl = { 'BASH_FUNC_tsctl%%': '() { echo "tsctl ran"; }' }
+  expect(await runStage('apply', fakeTsctl)).toMatch(/^[1-9]\d*\n.*ETCDCTL_ENDPOINTS: .*\n$/)
+})
+
+test("a new push cancels GitHub's job only for the same pull request", () => {
+  const expression = (text: string) => `\${{ ${text} }}`
+  expect(parse(workflow).jobs.etcd.concurrency).toEqual({
+    group: `etcd-${expression('github.event_name')}-${expression('github.ref')}`,
+    'cancel-in-progress': expression("github.event_name == 'pull_request'"),
+  })
+})
 
 test('every job has a time limit', () => {
   const limits = (jobs: object, field: string) => Object.values(jobs).map((job) => job[field])
