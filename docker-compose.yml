@@ -26,7 +26,7 @@
 # certificates are those of the tests: for localhost, and secret to nobody.
 
 x-etcd: &etcd
-  image: ${ETCD_IMAGE:-quay.io/coreos/etcd:v3.7.1}
+  image: ${ETCD_IMAGE:-quay.io/coreos/etcd:v3.7.5}
   # Each image must be able to open the other's files. In etcd's image, only root may write to a new
   # volume.
   user: "0:0"
