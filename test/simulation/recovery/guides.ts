@@ -171,12 +171,13 @@ async function restoreControlPlane(
   site: Site,
   { source, empty }: { source: string; empty?: Member },
 ): Promise<void> {
-  const [save, stop, restore, restoreEmpty, start] = readCodeBlocks(
+  const [save, , restore, restoreEmpty] = recoveryBlocks('Restore the cluster from a backup')
+  const [stop, startEtcd, start] = readCodeBlocks(
     'docs/guides/kubernetes.md',
     'Restore the whole cluster',
     'sh',
   )
-  const saved = await saveAndCopy(site, save?.replace('backup.db', source))
+  const saved = await saveAndCopy(site, save?.replace('/backup/prod', source))
   const manifestsOf = (member: Member) => `${site.machineOf(member)}/kubernetes/manifests`
   const components = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
   for (const dir of site.members.map(manifestsOf)) {
@@ -184,7 +185,9 @@ async function restoreControlPlane(
     for (const name of components) writeFileSync(`${dir}/${name}.yaml`, '')
   }
   await runBlock(site, stop, {})
-  await restoreAll(site, { restore, restoreEmpty }, { empty, variables: saved })
+  const withoutChown = restoreEmpty?.replace(/ && chown .*/, '')
+  await restoreAll(site, { restore, restoreEmpty: withoutChown }, { empty, variables: saved })
+  await runBlock(site, startEtcd, {})
   await site.startAll(site.members.filter((it) => existsSync(`${manifestsOf(it)}/etcd.yaml`)))
   await runBlock(site, start, {})
   for (const member of site.members) assert.equal(readdirSync(manifestsOf(member)).length, 4)

@@ -1,5 +1,6 @@
 // This story returns the whole cluster to the moment before a namespace was deleted.
 import assert from 'node:assert/strict'
+import { readCodeBlocks } from '../../code-blocks.js'
 import { currentRevision, markMoment, waitForBackup } from '../backup.js'
 import type { ControlPlane } from '../control-plane.js'
 import { codeBlocks, follow } from '../manual.js'
@@ -14,10 +15,15 @@ export async function drillCluster(node: ControlPlane): Promise<void> {
   const before = { state: await readState(node), uids: await readUids() }
   const moment = await markMoment()
   await deleteShop(node)
-  // The fourth block is for a rebuilt node.
-  const steps = codeBlocks('Restore the whole cluster', 'sh').toSpliced(3, 1)
+  const [save, , restore] = readCodeBlocks(
+    'docs/guides/disaster-recovery.md',
+    'Restore the cluster from a backup',
+    'sh',
+  )
+  const [stop, startEtcd, start] = codeBlocks('Restore the whole cluster', 'sh')
   // The steps share the shell variable REVISION.
-  await follow(node, steps.join('').replace('backup.db', `/var/backups/etcd/prod@${moment}`))
+  const steps = [save, stop, restore, startEtcd, start].join('')
+  await follow(node, steps.replace('/backup/prod', `/var/backups/etcd/prod@${moment}`))
   assert((await currentRevision(node)) > 1_000_000_000, 'etcd does not serve the restored data')
   // A namespace is deleted only when the controllers are at work, so they have had their chance to
   // remove restored objects by then.

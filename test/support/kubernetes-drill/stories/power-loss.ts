@@ -11,7 +11,7 @@ import { codeBlocks, follow, followNotes } from '../manual.js'
 import { type KubernetesObject, readState } from '../objects.js'
 
 export async function drillPowerLoss(node: ControlPlane): Promise<void> {
-  const [, stop, , , start] = codeBlocks('Restore the whole cluster', 'sh')
+  const [stop, startEtcd, start] = codeBlocks('Restore the whole cluster', 'sh')
   const state = await readState(node)
   const uids = await readAllUids(node)
   const revision = await currentRevision(node)
@@ -29,7 +29,7 @@ export async function drillPowerLoss(node: ControlPlane): Promise<void> {
   const plan = await node.shell(node.relocate('! tsctl doctor --from /var/lib/etcd'))
   const commands = plan.stdout.replace(/^ +/gm, '  ')
   await followNotes(node, commands, /snapshot (save|restore)/)
-  await follow(node, 'mv /etc/kubernetes/stopped/etcd.yaml /etc/kubernetes/manifests/')
+  await follow(node, startEtcd)
   await follow(node, start)
 
   // The previous restore was only seconds ago, and each second adds 10,000 to the start revision.
