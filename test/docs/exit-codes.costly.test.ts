@@ -1,4 +1,4 @@
-// Tests that docs/guides/scripting.md lists the exit codes that the source names, and that the
+// Tests that docs/reference/exit-codes.md lists the exit codes that the source names, and that the
 // built program exits as the page says.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -25,7 +25,7 @@ const examples: Readonly<Record<keyof typeof ExitCode, readonly string[]>> = {
 }
 
 test('the page has a row for each named exit code, and no other', () => {
-  const page = readFileSync(new URL('../../docs/guides/scripting.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/exit-codes.md', import.meta.url), 'utf8')
   const documented = [...page.matchAll(/^\| (\d+) \|/gm)].map(([, code]) => Number(code))
   expect(documented).toEqual([...new Set(Object.values(ExitCode))])
 })

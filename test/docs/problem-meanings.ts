@@ -57,23 +57,20 @@ const members = {
 }
 
 const space = {
+  ...selfExplanatory(`
+    noSpace corrupt dataDirLost diskFull memoryFull
+  `),
   quotaNearlyFull: 'A database uses at least 80% of its quota.',
-  noSpace: 'A database has reached its quota, so the cluster refuses writes.',
   alarmLeft: 'The database has free space again, but the NOSPACE alarm is still active.',
-  corrupt: 'The CORRUPT alarm is active.',
   fragmented: 'At least half of a database file is free space, and the file has 100 MB or more.',
   longHistory: 'The cluster keeps more than a million old revisions.',
-  dataDirLost: 'A `tsctl server` has lost its data directory, and refuses writes.',
-  diskFull: 'The disk of a `tsctl server` is full.',
-  memoryFull: 'The memory of a `tsctl server` is full.',
 }
 
 const backup = {
+  ...selfExplanatory(`
+    backupDamaged backupUnrestorable backupUnreadable backupOfOtherHistory
+  `),
   backupStopped: 'The backup [has fallen behind](backup.md#when-a-backup-counts-as-stopped).',
-  backupDamaged: 'A file of the backup is missing or damaged.',
-  backupUnrestorable: 'The newest state of the backup cannot be restored.',
-  backupUnreadable: 'The backup cannot be read, or has no data yet.',
-  backupOfOtherHistory: 'The backup belongs to another cluster, or predates a restore.',
   startedEmpty:
     'The cluster [has lost the data](backup.md#a-cluster-that-started-empty) that the backup has.',
 }
@@ -108,30 +105,11 @@ const latency = {
 }
 
 const load = {
-  manyLogins: 'Clients log in more than 3 times a second.',
-  manyLeaseGrants: 'Clients create more than 50 leases a second.',
-  manyKeepAlives: 'Clients renew leases more than 2,000 times a second.',
-  manyReads: 'Clients send more than 10,000 reads a second.',
-  manyWatchRequests: 'Clients create or cancel more than 200 short-lived watches a second.',
-  manyMaintenanceCalls:
-    'Clients compact more than 5 times a second. Or they request a defragmentation, a hash or a ' +
-    'snapshot more often than once in 2 seconds.',
-  manyCalls:
-    'Clients call another method, such as `MemberList`, more than 200 times a second. ' +
-    'Puts, deletes, transactions, locks and campaigns do not count.',
-  ineffectiveWrites:
-    'More than 1,000 write requests a second change no key, and they make up at least half of ' +
-    'all write requests.',
-  largeReads:
-    'A member sends more than about 10 MB a second to readers. The limit is 2 MB a second if ' +
-    'the average read returns 500 kB or more.',
-  watchFanOut:
-    'A member sends more than about 10 MB a second to watchers, with more than 10 events for ' +
-    'each write.',
-  slowWatchers: 'A member had lagging watchers during the whole measurement.',
-  watcherLeak: 'A member has at least 10,000 watchers, and the number keeps rising.',
-  watchStreamLeak: 'A member has at least 1,000 watch streams, and the number keeps rising.',
-  leaseLeak: 'The cluster has at least 10,000 leases, and the number keeps rising.',
+  ...selfExplanatory(`
+    manyLogins manyLeaseGrants manyKeepAlives manyReads manyWatchRequests manyMaintenanceCalls
+    manyCalls ineffectiveWrites largeReads watchFanOut slowWatchers watcherLeak watchStreamLeak
+    leaseLeak largeValues hotObject massDeletion unchangedWrites
+  `),
   stalledSnapshot:
     'A client is downloading a snapshot from etcd, but has read nothing for 2.5 seconds. ' +
     'A download from `tsctl server` is not reported.',
@@ -140,60 +118,39 @@ const load = {
     'compactions. Measure for at least 5 seconds.',
   quotaForecast:
     '`top` expects the database to reach its quota within an hour. Measure for at least 5 seconds.',
-  largeValues:
-    '`top` sees a prefix that gets values of 100 kB or more. These values make up at least half ' +
-    'of the bytes written to the prefix.',
-  hotObject: '`top` sees a Kubernetes object that is written at least 5 times a second.',
-  massDeletion: '`top` sees a revision that deletes at least 10,000 keys.',
-  unchangedWrites: '`top` sees a busy prefix in which at least half of the writes change no value.',
 }
 
 const missing = {
-  noMetrics: "A member's metrics cannot be read.",
-  restarted: 'A member was restarted, so its figures cover only a part of the period.',
-  metricsInterrupted: 'A member did not respond for a part of the period.',
-  noWatch: '`top` cannot watch the keys, for example because the user may not read them.',
-  partlyReadable: '`top` counts only the keys that the user may read.',
+  ...selfExplanatory(`
+    noMetrics restarted metricsInterrupted noWatch partlyReadable watchInterrupted
+    backupIncomplete
+  `),
   growthNotWatched:
     'The database grows, but the cause is writes to keys that `top` does not watch.',
-  watchInterrupted: 'The watch of `top` is interrupted, so some writes were not counted.',
   behind: '`top` cannot keep up with the writes. After 10 seconds of delay, it skips ahead.',
-  backupIncomplete: 'The backup in `--from` lacks a part of the period.',
   manyPrefixes:
     'Clients wrote to more than 2,000 prefixes. `top` cannot track so many, so its figures for ' +
     'the less active prefixes are too low.',
 }
 
 const files = {
-  missingDatabase: 'The database file is missing.',
-  damagedDatabase: 'The database has malformed pages or records, or a failed join left it empty.',
-  outdatedDatabase: 'The database is too old for the WAL or for the newest `.snap` file.',
-  damagedLog: 'The WAL is damaged or missing.',
-  shortLog: 'The end of the WAL is missing.',
+  ...selfExplanatory(`
+    missingDatabase damagedDatabase outdatedDatabase damagedLog shortLog damagedSnapFile fullDisk
+    noInodes readOnlyDisk wrongOwner wrongMode closedParent proxyDirectory removedMember
+    notCompared damagedBackup malformedObject
+  `),
   emptyLog: 'The WAL has no entries. This is normal only for a member that was just added.',
-  damagedSnapFile: 'A `.snap` file is missing or damaged, and no older file can replace it.',
   wrongValues: 'The database does not contain what the requests in the WAL have written.',
   differentValues:
     'The database does not match the WAL, but the cause may be harmless, so this is only a ' +
     'warning. Either a write is lost, or etcd rejected a request in the WAL, for example because ' +
     'the user lacked a permission.',
-  fullDisk: 'The disk has too little free space. etcd needs up to two new WAL files of 64 MB.',
-  noInodes: 'The file system has no free inodes.',
-  readOnlyDisk: 'The file system is read-only.',
-  wrongOwner: "A file belongs to another user, so etcd's user cannot use the file.",
-  wrongMode: "A file's mode does not let etcd's user use the file.",
-  closedParent: "etcd's user may not enter a parent folder. This is a warning.",
-  proxyDirectory: 'The data directory has a folder `proxy`, so etcd refuses to start.',
-  removedMember: 'The member was removed from its cluster, or the cluster was restored without it.',
   otherHistory:
     'This stopped member may have writes that the running members lack. Do not start the ' +
     'stopped member yet.',
-  notCompared: 'The running members respond, but `doctor` could not read their data.',
   noQuorum:
     'The other members have no quorum, so the cluster needs a recovery. ' +
     '`doctor` reports this only with `--member-dir` or `--lost`.',
-  damagedBackup: 'The continuous backup in `--from` has a missing or damaged file.',
-  malformedObject: 'A Kubernetes object is malformed, so Kubernetes cannot list its kind.',
 }
 
 const upgrade = {

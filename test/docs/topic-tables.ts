@@ -9,7 +9,6 @@ import { exitCodeDescriptions } from '../../src/cli/help/topics/exit-codes.js'
 import { formatDescriptions } from '../../src/cli/help/topics/formatting.js'
 
 export const topicPages: readonly URL[] = [
-  'guides/scripting.md',
   'reference/environment.md',
   'reference/exit-codes.md',
   'reference/output-formats.md',

@@ -1,5 +1,5 @@
 // The position of a mirror is one JSON key in the destination, which says what the copy contains.
-// This module defines its format, of which docs/reference/file-formats.md has an example.
+// This module defines its format, of which docs/internals/storage-formats.md has an example.
 //
 // Invariant: in the state `following`, the destination prefix equals the source prefix at
 // `revision`, apart from skipped keys and keys that another client wrote.

@@ -71,6 +71,7 @@ export function startChild(
       if (error.syscall !== 'kill') fail(error)
     })
     child.on('close', (code, signal) => {
+      // The runtimes report a death by a real-time signal (34 and above) as the exit code 0.
       resolve(signal === null ? { kind: 'exit', code: code ?? 0 } : { kind: 'signal', signal })
     })
   })

@@ -63,8 +63,9 @@ export function selectInherited(open: readonly OpenDescriptor[], processStartMs:
     if (ino === 0) return false
     const ends = open.filter(({ stats }) => stats.ino === ino && stats.dev === dev)
     if (ends.some(({ descriptor }) => descriptor < 3)) return true
-    // The runtime has both ends of its pipes. On macOS, where a pipe has no device, each end has
-    // its own inode, but the times show whether it existed before this process.
+    // The runtime has both ends of its pipes, so an inherited pair is dropped too, such as the
+    // jobserver of `make -j`. On macOS, where a pipe has no device, each end has its own inode, but
+    // the times show whether it existed before this process.
     if (dev !== 0) return ends.length === 1
     return Math.min(atimeMs, mtimeMs) < processStartMs - fileTimeLagMs
   }

@@ -1,6 +1,6 @@
 // This module lists the golden cases whose replay deliberately differs from the recording, with the
-// reason. Each is also listed in docs/reference/compatibility.md. An entry that is no longer needed
-// fails its test.
+// reason. Each is also listed in docs/reference/compatibility.md or in
+// docs/internals/minor-differences.md. An entry that is no longer needed fails its test.
 
 export type ClientServerPair = `${'tsctl' | 'etcdctl'} with ${'bundled' | 'etcd'}`
 

@@ -1,9 +1,9 @@
-// Tests the format of a position against the example in the reference.
+// Tests the format of a position against the example in the documentation.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parsePosition } from '../../../src/data/mirror/position.js'
 
-const page = readFileSync(new URL('../../../docs/reference/file-formats.md', import.meta.url))
+const page = readFileSync(new URL('../../../docs/internals/storage-formats.md', import.meta.url))
 const example = /## Position of a mirror.*?```json(.*?)```/s.exec(`${page}`)?.[1] ?? ''
 
 const parse = (text: string) => parsePosition({ key: Buffer.from('k'), value: Buffer.from(text) })

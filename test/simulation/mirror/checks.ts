@@ -127,7 +127,7 @@ export class MirrorChecks {
     }
   }
 
-  /** These are the exact conditions for the missed restores of docs/reference/mirror.md. */
+  /** These are the missed restores that docs/internals/storage-formats.md describes. */
   #isUndetectable({ old, restored }: { old: History; restored: History }, copy: State): boolean {
     const { revision = 0, partial } = this.positionIn(copy) ?? {}
     const atPosition = restored.revisions[revision]?.state

@@ -105,7 +105,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
     .option(
       '--start-revision <revision>',
-      'start at this revision and compact up to it; `clock` means `date +%s0000`',
+      'start at this revision and compact up to it; `clock` derives it from the current time',
       parseStartRevision,
     )
     .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)

@@ -7,8 +7,7 @@ Prints the keys at and under PREFIX with their values. \`import\` reads the resu
 commands can read it with --from, like a backup. docs/reference/file-formats.md describes the
 formats.
 
-With --nested, all keys and values must be text. Keys with a lease are left out, and the exit code
-is then 7, unless you add --leases skip.
+With --nested, all keys and values must be text, and keys with a lease are left out.
 
 --to-dir writes up to 100,000 keys. A later export into the same directory removes or changes only
 the files that an earlier export wrote, unless you add --prune.
@@ -80,12 +79,7 @@ Writes the keys from a file, or from standard input if the file is \`-\`. It acc
 docs/reference/file-formats.md has the rules of each format.
 
 --prune deletes the keys that are not in the file. Unless the file was written by \`export\`, tsctl
-cannot check that it is complete. For such a file, --prune needs --to-prefix, and never deletes a
-key that has a lease, regardless of --leases.
-
-A key is skipped if another client changes it during the import. By default, a key is also skipped
-if it has a lease in the file or in the cluster. After an interruption, run the same command again
-to finish.
+cannot check that it is complete. For such a file, --prune needs --to-prefix.
 - import an existing settings file
 < echo '{"db":{"host":"a","port":5432}}' > settings.json
 $ tsctl import settings.json --to-prefix shop
@@ -99,7 +93,7 @@ $ tsctl import shop.jsonl --dry-run
 $ tsctl import proxy.yaml --to-prefix proxy --lists index --dry-run
 - check in a pipeline whether a prefix still matches its file
 $ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
-* The exit codes are the same as for \`rollback\`.
+* The command skips keys, and exits, as \`rollback\` does.
 
 # rollback
 Restores changed or deleted keys.
@@ -114,9 +108,9 @@ do not exist in the source are kept, unless you add --prune.
 
 --changes undoes the changes that were made in the given revisions.
 
-A key is skipped if another client changes it during the rollback. By default, a key is also skipped
-if it has a lease in the cluster or in the source. After an interruption, run the same command again
-to finish.
+A key is skipped if another client changes it meanwhile, and by default if it has a lease.
+docs/reference/sources.md has the rules of --leases. After an interruption, run the same command
+again to finish.
 - restore deleted keys
 < tsctl txn --then "put app/a 1" --then "put app/b 2"
 < tsctl del app/ --prefix
@@ -142,10 +136,6 @@ Copies a key and everything under it to another prefix or, with --to, to another
 
 With --move, the command renames the keys within one cluster. One transaction writes the new key and
 deletes the old key. If a key is skipped, it keeps its old name, and the command exits with 7.
-
-A key is skipped if another client changes it during the copy. By default, a key is also skipped if
-it has a lease in the source or in the destination. After an interruption, run the same command
-again to finish.
 - keep a copy before a change
 < tsctl put app/a 1
 $ tsctl copy app old/app
@@ -158,5 +148,5 @@ $ tsctl copy app --to https://other.example.com:2379
 - copy from a snapshot
 < tsctl snapshot save backup.db
 $ tsctl copy app restored --from backup.db
-* The exit codes are the same as for \`rollback\`.
+* The command skips keys, and exits, as \`rollback\` does.
 `

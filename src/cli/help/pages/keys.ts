@@ -225,11 +225,9 @@ missing permission gives 1.
 + The value of a DELETE event is an empty line.
 + With --user or --initial, the watch fails if no server is reachable at the start. To make it wait,
 add --timeout or --state.
-+ If --timeout expires during or just after an outage, the watch takes up to --command-timeout more
-to report the changes that it has missed.
-+ Once --timeout has expired, a running command finishes, and no other is started, except to catch
-up after an outage. The remaining events do not count for --count. With --state, the next run
-handles them. Without --state, the exit code is 5.
++ Once --timeout has expired, a running command finishes, and no other is started. With --state, the
+next run handles the remaining events, and otherwise the exit code is 5. After an outage, the watch
+first takes up to --command-timeout more to catch up.
 + --initial can [continue after a compaction](file-formats.md#state-file-of-a-watch). For the keys
 that it lists, ETCD_WATCH_REVISION is the revision at which tsctl read them.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read

@@ -134,7 +134,7 @@ Reads every page and record of a snapshot file and reports any problems. Like \`
 it takes several files.
 
 Only the digest, which is the checksum at the end of a snapshot, shows damage inside a value. A file
-without it, such as a copy of member/snap/db, therefore needs --skip-hash-check.
+without it therefore needs --skip-hash-check.
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db
@@ -174,8 +174,6 @@ $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
 - restore the stopped member of a cluster of one in place
 $ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace
 ! needs a stopped member
-* Use --skip-hash-check only for a copy of DATA/member/snap/db. That file may lack the last writes,
-which \`snapshot save FILE --from DATA\` includes.
 * With --replace, --data-dir must be the directory that etcd runs with, such as
 /var/lib/etcd/default on Debian. If you name DATA/member instead of DATA, and that folder is itself
 a data directory, the command restores into it and only warns.

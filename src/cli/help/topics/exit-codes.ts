@@ -1,6 +1,6 @@
 // This module describes the exit codes. `tsctl help exit-codes` prints the descriptions, and
-// `npm run manual` writes the meanings into docs/guides/scripting.md, and the cases into
-// docs/reference/exit-codes.md. Each link is relative to the page that its text goes to.
+// `npm run manual` writes them into docs/reference/exit-codes.md, to which their links are
+// relative.
 import type { ExitCode } from '../../../platform/process/exit-codes.js'
 import { formatLabeled, formatLines, withoutLinks } from '../layout.js'
 
@@ -22,8 +22,7 @@ export const exitCodeDescriptions: Readonly<
   },
   2: {
     meaning:
-      'The login failed. A few commands use this code for ' +
-      '[other failures](../reference/exit-codes.md#code-2) too.',
+      'The login failed. A few commands use this code for ' + '[other failures](#code-2) too.',
     cases: [
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
@@ -42,11 +41,11 @@ export const exitCodeDescriptions: Readonly<
   4: {
     meaning:
       '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, a ' +
-      'row [cannot be judged](../reference/output-formats.md#rows-that-cannot-be-judged), a ' +
+      'row [cannot be judged](output-formats.md#rows-that-cannot-be-judged), a ' +
       'check seems mistyped, or the history does not cover the period of a read.',
   },
   5: {
-    meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
+    meaning: 'The command [did not finish](#code-5).',
     cases: [
       'The server canceled a watch, for example because its revision was compacted. With ' +
         '`--state`, a rejected login gives 2 instead, and a missing permission gives 1.',
@@ -59,9 +58,7 @@ export const exitCodeDescriptions: Readonly<
   },
   6: { meaning: 'Standard output could not be written, for example because the disk is full.' },
   7: {
-    meaning:
-      'The [result is negative](../reference/exit-codes.md#code-7), for example because a ' +
-      'condition was false.',
+    meaning: 'The [result is negative](#code-7), for example because a ' + 'condition was false.',
     cases: [
       'The condition of a write was false, as with `put --if-absent`, or with a `txn --if` that ' +
         'has no `--else`.',
@@ -96,7 +93,7 @@ export const exitCodeDescriptions: Readonly<
   128: {
     meaning:
       'The number of arguments is wrong, flags conflict, the line ' +
-      '[would give a wrong result](../reference/strict-mode.md#refused-lines), or a TLS file is ' +
+      '[would give a wrong result](strict-mode.md#refused-lines), or a TLS file is ' +
       'unusable. Most invalid arguments give this code too, but some give 1, as in etcdctl.',
   },
 }
