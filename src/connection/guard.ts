@@ -2,6 +2,7 @@
 // point through which all requests pass. A read-only context sends only requests that are known to
 // change nothing. Protected keys cannot be deleted, whether by an overlapping range, in a branch of
 // a transaction, or by revoking their lease. One that exists without a lease cannot be given one.
+// That check reads the key first, so it misses a key that another client creates before the write.
 
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'

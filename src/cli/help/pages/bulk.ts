@@ -93,7 +93,7 @@ $ tsctl import shop.jsonl --dry-run
 $ tsctl import proxy.yaml --to-prefix proxy --lists index --dry-run
 - check in a pipeline whether a prefix still matches its file
 $ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
-* The command skips keys, and exits, as \`rollback\` does.
+* The rules for skipped keys and the exit codes are the same as for \`rollback\`.
 
 # rollback
 Restores changed or deleted keys.
@@ -148,5 +148,5 @@ $ tsctl copy app --to https://other.example.com:2379
 - copy from a snapshot
 < tsctl snapshot save backup.db
 $ tsctl copy app restored --from backup.db
-* The command skips keys, and exits, as \`rollback\` does.
+* The rules for skipped keys and the exit codes are the same as for \`rollback\`.
 `
