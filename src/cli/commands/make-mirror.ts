@@ -112,15 +112,9 @@ const declareFlags = (command: ArgsDeclaration) =>
 
 export const makeMirrorCommand = defineCommand({
   origin: etcdctl(
-    ...[
-      'dest-cacert',
-      'dest-cert',
-      'dest-insecure-transport',
-      'dest-key',
-      'dest-password',
-      'dest-prefix',
-    ],
-    ...['dest-user', 'max-txn-ops', 'no-dest-prefix', 'prefix', 'rev'],
+    ...['prefix', 'rev', 'max-txn-ops', 'dest-prefix', 'no-dest-prefix'],
+    ...['dest-cacert', 'dest-cert', 'dest-key', 'dest-insecure-transport'],
+    ...['dest-user', 'dest-password'],
   ),
   declareArgs: declareFlags,
   options: parseMakeMirrorOptions,
