@@ -25,7 +25,7 @@ import {
   type InterruptHandler,
   waitForAbort,
 } from '../runtime/process/interrupts.js'
-import { reportOutages, scheduleWaitingNotice } from '../runtime/waiting-notice.js'
+import { createQueueNotice, reportOutages } from '../runtime/waiting-notice.js'
 import { withQueuedSession } from './lock/queued-session.js'
 
 export interface ElectOptions {
@@ -88,9 +88,9 @@ async function runCampaign(
   proposal: Buffer,
 ): Promise<void> {
   const stopSignal = new LinkedAbortController(interrupts.signal, session.lost).signal
-  const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the current leader to resign')
+  const notice = createQueueNotice(ctx, 'waiting for the current leader to resign')
   try {
-    await candidacy.campaign(proposal, stopSignal).finally(cancelNotice)
+    await candidacy.campaign(proposal, stopSignal, notice.schedule).finally(notice.cancel)
     const response = await connection.kv.range({ key: candidacy.key }, { signal: session.lost })
     if (!(await session.confirm())) throw sessionExpiredError()
     await ctx.out.print({ kind: 'get', response })

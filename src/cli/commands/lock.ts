@@ -38,7 +38,7 @@ import { durationToSeconds } from '../command-line/arguments/ttl-argument.js'
 import { describeChildFailure } from '../runtime/process/child-process.js'
 import { type InterruptHandler, waitForAbort } from '../runtime/process/interrupts.js'
 import { supervise } from '../runtime/process/supervisor.js'
-import { reportOutages, scheduleWaitingNotice } from '../runtime/waiting-notice.js'
+import { createQueueNotice, reportOutages } from '../runtime/waiting-notice.js'
 import { watchForLoss } from './lock/loss.js'
 import { withQueuedSession } from './lock/queued-session.js'
 
@@ -157,9 +157,10 @@ async function acquire(
   const { connection, session, mutex, interrupts } = lockState
   const survivesDeletion = command.length > 0 && allowsEarlyRelease(ctx)
   const onKeyGone = survivesDeletion ? () => void handleMissingKey(ctx, lockState) : undefined
-  const cancelNotice = scheduleWaitingNotice(ctx, `waiting for the lock ${goQuote(name)}`)
+  const notice = createQueueNotice(ctx, `waiting for the lock ${goQuote(name)}`)
   const lock = async (): Promise<string> => {
-    const header = await mutex.lock(interrupts.signal, { onKeyGone, limit }).finally(cancelNotice)
+    const lockOptions = { onKeyGone, onBlocked: notice.schedule, limit }
+    const header = await mutex.lock(interrupts.signal, lockOptions).finally(notice.cancel)
     // A signal that arrived together with the lock would not reach the command.
     if (interrupts.signal.aborted) throw new ContextError('canceled')
     return header?.revision ?? '0'

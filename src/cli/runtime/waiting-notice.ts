@@ -8,7 +8,7 @@ import type { CommandContext } from '../command.js'
 import { checkNoKeys, mayReportNoKeys } from './guards/no-keys.js'
 import type { NoKeys } from './outcome.js'
 
-const noticeDelayMs = 400
+export const noticeDelayMs = 400
 
 /** Schedules the notice for a person, and returns a function that cancels it. */
 export function scheduleWaitingNotice(
@@ -18,6 +18,23 @@ export function scheduleWaitingNotice(
   if (!ctx.audience.gets('remedy')) return () => undefined
   const timer = ctx.clock.after(noticeDelayMs, () => ctx.hint(`${message}; press Ctrl-C to cancel`))
   return () => timer.cancel()
+}
+
+/**
+ * Prepares the notice of a command that may have to wait for another client. Its delay begins with
+ * `schedule`, so that a slow cluster does not cause it.
+ */
+export function createQueueNotice(
+  ctx: Pick<CommandContext, 'clock' | 'audience' | 'hint'>,
+  message: string,
+): { schedule(): void; cancel(): void } {
+  let cancel: (() => void) | undefined
+  return {
+    schedule() {
+      cancel = scheduleWaitingNotice(ctx, message)
+    },
+    cancel: () => cancel?.(),
+  }
 }
 
 /** A command that has seen its key or has ended by this time makes no request for a hint. */

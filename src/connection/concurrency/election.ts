@@ -27,8 +27,9 @@ export interface Candidacy {
   /**
    * Resolves when this session is the leader. Throws an EtcdError if its key is deleted, and a
    * ContextError if the signal is aborted. If a leader's key disappears, its session is lost.
+   * `onBlocked` is called if another session is the leader.
    */
-  campaign(proposal: Buffer, signal: AbortSignal): Promise<void>
+  campaign(proposal: Buffer, signal: AbortSignal, onBlocked?: () => void): Promise<void>
   /** Gives up the leadership or the candidacy. Does nothing if there is neither. */
   resign(options?: CallOptions): Promise<void>
 }
@@ -42,8 +43,8 @@ export function createCandidacy(
   let leading: AbortController | undefined
   return {
     key,
-    async campaign(value, signal) {
-      const entry = await joinAndWait(connection, { name, session, value }, signal)
+    async campaign(value, signal, onBlocked) {
+      const entry = await joinAndWait(connection, { name, session, value, onBlocked }, signal)
       if (entry === undefined) throw new EtcdError('leaseNotFound', { message: keyDeletedMessage })
       leading = new AbortController()
       void monitorHolderKey(connection, { entry, session, label: 'election' }, leading.signal)

@@ -42,6 +42,14 @@ export interface QueueEntry {
   readonly kv: KeyValue | undefined
 }
 
+interface Candidate {
+  readonly name: Buffer
+  readonly session: Session
+  readonly value: Buffer
+  /** Called if the candidate has joined the queue behind another client. */
+  readonly onBlocked?: (() => void) | undefined
+}
+
 type QueueConnection = Pick<Connection, 'kv' | 'watch'>
 
 export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer.from('/')])
@@ -71,7 +79,7 @@ export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
  */
 export async function joinQueue(
   { kv }: QueueConnection,
-  { name, session, value }: { name: Buffer; session: Session; value: Buffer },
+  { name, session, value, onBlocked }: Candidate,
   options: CallOptions,
 ): Promise<QueueEntry> {
   const key = queueKey(name, session)
@@ -94,6 +102,7 @@ export async function joinQueue(
   const created = succeeded ? header?.revision : existing?.create_revision
   const revision = BigInt(created ?? '0')
   const isFirst = oldest === undefined || BigInt(oldest.create_revision) === revision
+  if (!isFirst) onBlocked?.()
   return { key, createRevision: revision, header, isFirst, kv: isFirst ? oldest : undefined }
 }
 
@@ -104,7 +113,7 @@ export async function joinQueue(
  */
 export async function joinAndWait(
   connection: QueueConnection,
-  candidate: { name: Buffer; session: Session; value: Buffer },
+  candidate: Candidate,
   signal: AbortSignal,
 ): Promise<QueueEntry | undefined> {
   const { name, session } = candidate
@@ -256,7 +265,7 @@ export interface WaitLimit {
   readonly joinTimeoutMs: number
 }
 
-interface MutexLockOptions {
+interface MutexLockOptions extends Pick<Candidate, 'onBlocked'> {
   /** If the key disappears before `unlock()`, this is called, and the session is not lost. */
   readonly onKeyGone?: (() => void) | undefined
   readonly limit?: WaitLimit | undefined
@@ -265,7 +274,7 @@ interface MutexLockOptions {
 /** Like `joinAndWait`, but throws LockTimeout if the entry is not first in time. */
 async function joinAndWaitWithin(
   connection: HolderConnection,
-  candidate: { name: Buffer; session: Session; value: Buffer },
+  candidate: Candidate,
   { signal, limit }: { signal: AbortSignal; limit: WaitLimit },
 ): Promise<QueueEntry | undefined> {
   const { clock } = connection
@@ -310,9 +319,9 @@ export function createMutex(connection: HolderConnection, session: Session, name
   let holding: AbortController | undefined
   return {
     key,
-    async lock(signal, { onKeyGone, limit } = {}) {
+    async lock(signal, { onKeyGone, onBlocked, limit } = {}) {
       const stop = new LinkedAbortController(signal, session.lost)
-      const candidate = { name, session, value: Buffer.alloc(0) }
+      const candidate = { name, session, value: Buffer.alloc(0), onBlocked }
       const waiting =
         limit === undefined
           ? joinAndWait(connection, candidate, stop.signal)

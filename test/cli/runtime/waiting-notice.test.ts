@@ -1,6 +1,8 @@
 // These tests check the notices that a command prints when it has no result or is waiting. Only
 // interactive users may see them.
 import { beforeAll, expect, test } from 'vitest'
+import { noticeDelayMs } from '../../../src/cli/runtime/waiting-notice.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { liveRun } from '../../support/cli/live-run.js'
 import { run } from '../../support/cli/run.js'
 import { suiteServer } from '../../support/servers/suite-server.js'
@@ -53,6 +55,26 @@ test('lock and elect report that they are waiting', async () => {
     await Promise.all([first.code, second.code])
   }
 })
+
+test.each(['lock free', 'lock free --wait=1m', 'elect vacant me'])(
+  '%s does not report waiting, however slow the cluster is',
+  async (line) => {
+    // The delay of the notice passes before any response arrives.
+    const after: Clock['after'] = (delayMs, callback) => {
+      if (delayMs !== noticeDelayMs) return systemClock.after(delayMs, callback)
+      callback()
+      return { cancel() {} }
+    }
+    const command = liveRun(line.split(' '), env, {
+      isTerminal: true,
+      clock: { ...systemClock, after },
+    })
+    await command.waitForOutput(/\//)
+    command.interrupt()
+    await command.code
+    expect(command.stderr()).not.toContain('waiting')
+  },
+)
 
 test('watch --time works in row formats and is rejected in formats that print etcd messages', async () => {
   const args = ['watch', 'w', '--rev=1', '--count=1', '--time', '-w']
