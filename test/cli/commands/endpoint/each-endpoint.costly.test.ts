@@ -1,9 +1,11 @@
 // Tests the commands that query each endpoint separately. They log in once for each given endpoint,
 // and diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { createTsctl } from '../../../support/cli/tsctl.js'
+import { longTimeoutEnv } from '../../../support/cli/run.js'
+import { createTsctl, type TsctlOptions } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
@@ -15,6 +17,28 @@ const tsctl = createTsctl()
 
 ignoreStalls()
 
+/**
+ * Makes a command give up on the `failing` endpoints after a second. Unlike with a short
+ * --command-timeout, the other endpoints still have a minute.
+ */
+const withShortTimeoutAt = (...failing: string[]): TsctlOptions => ({
+  env: longTimeoutEnv,
+  async connection(options, deps) {
+    const connection = await connect(options, deps)
+    if (!options.endpoints.every((endpoint) => failing.includes(endpoint))) return connection
+    // The first call at an endpoint is one of these two.
+    const { kv, maintenance } = connection
+    const deadlineMs = 1000
+    const range = kv.range.bind(kv)
+    const status = maintenance.status.bind(maintenance)
+    kv.range = (request, call) => range(request, { ...call, deadlineMs })
+    maintenance.status = (call) => status({ ...call, deadlineMs })
+    // The original getters return a new client each time.
+    const clients = { kv: { value: kv }, maintenance: { value: maintenance } }
+    return Object.defineProperties(connection, clients)
+  },
+})
+
 test.each([
   ['health', /^\S+ is unhealthy: /, 'Error: unhealthy cluster\n'],
   ['status', /^Failed to get the status of endpoint /, ''],
@@ -25,7 +49,7 @@ test.each([
     const [closedPort] = await freePorts(1)
     const endpoints = [`127.0.0.1:${closedPort}`, server.endpoint.replace('http:', 'https:')]
     const words = ['endpoint', subcommand, `--endpoints=${server.endpoint},${endpoints.join(',')}`]
-    const { code, stdout, stderr } = await tsctl(words, '--command-timeout=1s')
+    const { code, stdout, stderr } = await tsctl(words, withShortTimeoutAt(...endpoints))
     expect([code, stdout]).toEqual([1, expect.stringMatching(/^http:.*\n$/)])
     const lines = stderr.split('\n')
     expect(lines.slice(0, 2)).toEqual([
@@ -77,7 +101,12 @@ test('--cluster says that a member is down, and does not blame --endpoints', asy
   const stopped = cluster.members.find(({ name }) => name !== leader.name)
   await stopped?.stop()
   const runAt = (endpoint: string | undefined, line: string) =>
-    tsctl(line, `--endpoints=${endpoint}`, '--command-timeout=1s')
+    tsctl(
+      line,
+      `--endpoints=${endpoint}`,
+      '--command-timeout=1m',
+      withShortTimeoutAt(stopped?.endpoint ?? ''),
+    )
   const lines = ['endpoint status', 'endpoint health', 'endpoint hashkv', 'defrag']
   const results = await Promise.all(lines.map((it) => runAt(leader.endpoint, `${it} --cluster`)))
   for (const { code, stderr } of results) {
@@ -113,7 +142,7 @@ test('--cluster names the flag that reaches a running member at its listed addre
   })
 
   const args = ['endpoint', 'status', '--cluster', `--endpoints=${first.endpoint}`]
-  const { stderr } = await tsctl(args, '--command-timeout=1s')
+  const { stderr } = await tsctl(args, withShortTimeoutAt(listedUrl))
   const [, flag] = /reach it through (\S+)URL/.exec(stderr) ?? []
   const proxied = await tsctl(args, `${flag}${proxy.url}`)
   expect([proxied.code, proxied.stdout]).toEqual([0, expect.stringContaining(listedUrl)])
