@@ -83,8 +83,6 @@ export const importCommand = defineCommand({
     const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })
     try {
       reportInputMistakes(ctx, input.source, options)
-      if (input.source.keyCount === 0 && !options.prune)
-        ctx.mistake(`${input.source.name} has no keys`)
       await importFrom(ctx, input, options)
     } finally {
       await input.source.close()
@@ -94,6 +92,9 @@ export const importCommand = defineCommand({
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
   const { prune, onlyNew, leases = 'skip', toPrefix, force, yes } = options
+  const { name, keyCount } = input.source
+  const shortfall = keyCount === 0 && !prune ? `${name} has no keys` : undefined
+  if (shortfall !== undefined) ctx.mistake(shortfall)
   let { isSuspicious } = input
   const report = createMistakeReporter(options, (message) => {
     isSuspicious = true
@@ -128,6 +129,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
     const plan = {
       destination,
       changes,
+      shortfall,
       fetchLeaseTtl: ttlOf,
       lacksTtls: input.kind !== 'export',
       prunesLeasedKeys: prune && input.kind === 'export',

@@ -58,6 +58,15 @@ test.each<[setup: string, line: string, dryRun: number, applied: number]>([
   expect(applied.stdout).toMatch(/^(\d+ written|nothing to change)/)
 })
 
+test('`import --exit-code` exits with 7 for an input without keys', async () => {
+  const importNothing = (flags: string) => tsctl(`import - --to-prefix /e${flags}`, { stdin: '{}' })
+  expect((await importNothing('')).code).toBe(0)
+  expect(await importNothing(' --exit-code')).toMatchObject({
+    code: 7,
+    stderr: expect.stringMatching(/Error: .* has no keys\n$/),
+  })
+})
+
 const leasedSource = 'put P/x/a 1; put P/x/s 1 LEASE'
 const leasedTarget = 'put P/x/a 1; put P/y/s 1 LEASE'
 const changedTwice = 'put P/a 1; put P/b 1; put P/a 2; put P/b 2'
