@@ -62,7 +62,7 @@ export function lossError(
   const reset = `reset what consumes the events${steps} watch with --initial`
   const hint =
     only === 'delete'
-      ? `${reset} and without --only, which a compaction alone does not end`
+      ? `${reset} and without --only; that watch continues after a compaction if no key was deleted`
       : `${reset}; or, if deletions do not matter, use --initial --only put`
   const problem = `${reason}; keys that were deleted in the meantime cannot be reported`
   return new CommandError(problem, { code: 'interrupted', hint })

@@ -91,6 +91,7 @@ $ tsctl put --lease=32695410dcc0ca06 worker/1 alive
 < chmod +x serve
 $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * \`OK\` means that a majority of the members have the value on disk.
+* A plain put removes the key's lease, so that the key no longer expires. --ignore-lease keeps it.
 * If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
 * --set and --unset lose no change of another client, and keep the lease of the key. If the key does
