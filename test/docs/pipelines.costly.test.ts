@@ -143,7 +143,7 @@ test.each(systems)(
 
 test.each(systems)('the steps for %s fail without endpoints', needsBash, async (_, prepare) => {
   const runStage = await prepare('')
-  // If the check were missing, this function would keep the step from reaching the default endpoint.
+  // Without the check, this function keeps the step from reaching the default endpoint.
   const fakeTsctl = { 'BASH_FUNC_tsctl%%': '() { echo "tsctl ran"; }' }
   expect(await runStage('apply', fakeTsctl)).toMatch(/^[1-9]\d*\n.*ETCDCTL_ENDPOINTS: .*\n$/)
 })

@@ -72,7 +72,8 @@ export function planKeys(fields: Env | undefined, incomplete: string): Outcome |
   const { secretAccessKey: written, sessionToken } = plan.credentials
   if ([written, sessionToken].some((secret) => secret?.reveal().includes('\n')))
     return invalid(
-      'an indented line continues the secret access key or the session token: remove the indentation',
+      'an indented line continues the secret access key or the session token: ' +
+        'remove the indentation',
     )
   const secretAccessKey = new Secret(stripComment(written.reveal()))
   return { ...plan, credentials: { ...plan.credentials, secretAccessKey } }
@@ -90,7 +91,9 @@ function planLiteralKeys(fields: Env | undefined, incomplete: string): Outcome |
 function planWithoutRole(profile: string, profiles: CliProfiles, env: Env): Outcome | undefined {
   const fields = fieldsOf(profile, profiles) ?? {}
   // Keys are the only fields that botocore does not merge from both files.
-  const incomplete = `the profile ${quote(profile)} has an access key ID but no secret access key: put both in one file, equally indented`
+  const incomplete =
+    `the profile ${quote(profile)} has an access key ID but no secret access key: ` +
+    'put both in one file, equally indented'
   return (
     planWebIdentity(fields, env) ??
     planSso(profile, fields) ??
