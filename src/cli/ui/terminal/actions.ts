@@ -19,7 +19,7 @@ import {
   restoreIntent,
   toggleDeletedKey,
 } from './restore-views.js'
-import { withCursor, withFailuresRetried, withMethodReloaded } from './results.js'
+import { withCursor, withFailuresRetried, withMethodReloaded, withoutResults } from './results.js'
 import {
   cachedResult,
   draftOfPlan,
@@ -151,7 +151,7 @@ function handleRestoreViewKey(state: State, keyName: string): Transition | undef
     { ...withView(withMethodReloaded(state, 'previews'), 'keys'), search },
     0,
   )
-  return { ...opened, focus: 'history', selectedRevision: 0 }
+  return focusHistory(opened)
 }
 
 function handleSourceListKey(state: State, index: number, keyName: string): Transition {
@@ -251,23 +251,19 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   '2': (state) => withView(withMethodReloaded(state, 'space'), 'space'),
   '3': (state) => withClusterView(withMethodReloaded(state, 'findings'), 'cluster'),
   '4': (state) => withClusterView(state, 'access'),
-  x: (state) =>
-    state.view === 'deleted'
-      ? withView(state, 'keys')
-      : withView(state.at === undefined ? state : withMoment(state, undefined), 'deleted'),
+  x: (state) => {
+    if (state.view === 'deleted') return withView(state, 'keys')
+    const present = state.at === undefined ? state : withMoment(state, undefined)
+    // A cached list may lack the newest deletion, which is the one to select.
+    return withView(withoutResults(present, 'deleted'), 'deleted')
+  },
   '/': (state) => withPrompt(state, createPrompt('find')),
   c: (state) => ({ ...state, sourceCursor: 0 }),
   '@': (state) => withPrompt(state, createPrompt('moment', state.at)),
   h: (state) =>
     selectedKey(state) === undefined
       ? withMessage(state, 'Select a key to see its history')
-      : {
-          ...state,
-          focus: 'history',
-          selectedRevision: 0,
-          scrollOffset: 0,
-          comparedMoment: undefined,
-        },
+      : { ...focusHistory(state), comparedMoment: undefined },
   '[': (state) => stepThroughHistory(state, 1),
   ']': (state) => stepThroughHistory(state, -1),
   D: (state) => {
@@ -404,9 +400,11 @@ const withMoment = (state: State, moment: Moment): State => {
  */
 function stepThroughHistory(state: State, step: number): State {
   if (selectedKey(state) === undefined) return state
-  if (state.focus !== 'history')
-    return { ...state, focus: 'history', selectedRevision: 0, scrollOffset: 0 }
-  return moveChangeSelection(state, step)
+  return state.focus === 'history' ? moveChangeSelection(state, step) : focusHistory(state)
+}
+
+function focusHistory(state: State): State {
+  return { ...state, focus: 'history', selectedRevision: 0, scrollOffset: 0 }
 }
 
 function ifWritable(

@@ -11,9 +11,10 @@ import {
   describeDeletedList,
   formatDeletionMoment,
   hasDeletedKeys,
+  keepChoice,
   restoreSelected,
   restoreSince,
-  selectedDeletedKeys,
+  selectedRows,
   toggleKey,
 } from '../model/history/deleted-view.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
@@ -55,8 +56,16 @@ export const moveRowCursor = (state: State, step: number): State => ({
   rowIndex: clampRowIndex(state, cursorIndex(state) + step),
 })
 
+/** Keeps the cursor and the selection on their keys when `next` has reloaded the rows. */
+export function keepRowSelection(previous: State, next: State): State {
+  const key = keyUnderCursor(previous)
+  const index = listedRows(next).findIndex((row) => row.key === key)
+  const deletedChoice = keepChoice(next.deletedChoice, deletedList(next).result?.rows ?? [])
+  return { ...next, rowIndex: index < 0 ? next.rowIndex : index, deletedChoice }
+}
+
 const selectedKeys = (state: State): string[] =>
-  selectedDeletedKeys(deletedList(state).result?.rows ?? [], state.deletedChoice)
+  selectedRows(deletedList(state).result?.rows ?? [], state.deletedChoice).map(({ key }) => key)
 
 export function toggleDeletedKey(state: State): State {
   const key = keyUnderCursor(state)

@@ -250,6 +250,11 @@ export const withFailuresRetried = (state: State): State =>
 export const withMethodReloaded = (state: State, method: Query['method']): State =>
   markStaleWhere(state, ({ query }) => query.method === method)
 
+export const withoutResults = (state: State, method: Query['method']): State => ({
+  ...state,
+  results: new Map([...state.results].filter(([, { query }]) => query.method !== method)),
+})
+
 /** Reloads the slow queries without their delay, so that the user's own write shows at once. */
 export const withSlowQueriesReloaded = (state: State): State => markStaleWhere(state, isSlowQuery)
 

@@ -3,6 +3,7 @@
 // state, `pendingQueries()` derives what must be loaded, and `renderFrame()` draws the screen.
 
 import type { ViewLocation } from '../model/equivalent-command.js'
+import type { DeletedChoice } from '../model/history/deleted-view.js'
 import type {
   DirectoryEntry,
   Methods,
@@ -32,8 +33,7 @@ export interface State {
   readonly view: ViewLocation['view'] | 'deleted' | 'changes'
   /** The index of the selected row in the views `deleted` and `changes`. */
   readonly rowIndex: number
-  /** The deleted keys that the user has selected, or undefined before the first choice. */
-  readonly deletedChoice: ReadonlySet<string> | undefined
+  readonly deletedChoice: DeletedChoice
   /** The edited values that have not been written, by key. */
   readonly drafts: ReadonlyMap<string, Draft>
   /** The current directory: a prefix that ends with the separator, or empty for all keys. */

@@ -20,7 +20,8 @@ import {
 } from './actions.js'
 import { computeLayout, headerLines } from './layout.js'
 import { insertText } from './prompt.js'
-import { isRestoreView, moveRowCursor } from './restore-views.js'
+import { selectedChange } from './queries.js'
+import { isRestoreView, keepRowSelection, moveRowCursor } from './restore-views.js'
 import {
   withCursor,
   withFailure,
@@ -112,7 +113,7 @@ export function update(state: State, event: Event): Transition {
     case 'tick':
       return withTick(state, event.now)
     case 'answered':
-      return withResult(state, event)
+      return keepSelection(state, withResult(state, event))
     case 'failed':
       return withFailure(state, event)
     case 'news':
@@ -143,6 +144,13 @@ export function update(state: State, event: Event): Transition {
     case 'said':
       return { ...state, message: event.message }
   }
+}
+
+/** A reloaded list must not move the selection, because `b` restores what is selected. */
+function keepSelection(previous: State, next: State): State {
+  if (isRestoreView(next)) return keepRowSelection(previous, next)
+  if (next.focus !== 'history' || next.cursor.index !== previous.cursor.index) return next
+  return { ...next, selectedRevision: selectedChange(previous)?.revision ?? next.selectedRevision }
 }
 
 function handleClick(state: State, { column, row }: { column: number; row: number }): Transition {

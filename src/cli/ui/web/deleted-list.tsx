@@ -2,17 +2,19 @@
 // selects keys and restores them.
 
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { describeReadOnlyRestore } from '../model/editing/read-only.js'
 import { escapeInvisible } from '../model/format.js'
 import {
+  type DeletedChoice,
   describeDeletedList,
   formatDeletionMoment,
   hasDeletedKeys,
+  keepChoice,
   restoreSelected,
   restoreSince,
-  selectedDeletedKeys,
+  selectedRows,
   toggleKey,
 } from '../model/history/deleted-view.js'
 import type { DeletedList } from '../model/protocol.js'
@@ -23,11 +25,13 @@ import { useShortKeys } from './use-short-keys.js'
 export function DeletedKeyList(): JSX.Element {
   const { route, navigate, deleted } = useApp()
   const shorten = useShortKeys('.deleted-keys .name')
-  const [choice, setChoice] = useState<ReadonlySet<string>>()
   const { result: list, error } = deleted
+  const [storedChoice, setChoice] = useState<DeletedChoice>()
+  const choice = keepChoice(storedChoice, list?.rows ?? [])
+  useLayoutEffect(() => setChoice(choice), [choice])
   if (error !== undefined) return <ErrorMessage error={error} />
   if (list === undefined) return <p class="blank dim">Searching the history…</p>
-  const selected = selectedDeletedKeys(list.rows, choice)
+  const selected = selectedRows(list.rows, choice).map(({ key }) => key)
   const selectedSet = new Set(selected)
   const [summary, ...warnings] = describeDeletedList(list)
   const now = Date.now()
@@ -78,14 +82,14 @@ export function DeletedKeyList(): JSX.Element {
 
 interface RestoreBarProps {
   list: DeletedList
-  choice: ReadonlySet<string> | undefined
+  choice: DeletedChoice
 }
 
 function RestoreBar({ list, choice }: RestoreBarProps): JSX.Element | null {
   const { route, sessionInfo, setIntent } = useApp()
   const { in: prefix } = route
   const { rows, count } = list
-  const chosenRow = rows.find(({ key }) => key === route.key) ?? rows[0]
+  const chosenRow = rows.find(({ key }) => key === route.key) ?? selectedRows(rows, choice)[0]
   if (!hasDeletedKeys(list)) return null
   if (!sessionInfo.canWrite)
     return <p class="notice">{escapeInvisible(describeReadOnlyRestore(sessionInfo, prefix))}</p>

@@ -268,3 +268,52 @@ test('recounts a large directory some seconds after a single change', () => {
   const isStaleAt = (now: number) => withTick(state, now).results.get(queryKey(query))?.isStale
   expect([2000, 6000].map(isStaleAt)).toEqual([false, true])
 })
+
+const press = (key: string): Event => ({ what: 'key', key })
+
+/** Returns the intent that `key` plans after `events`. */
+function intentAfter(events: readonly Event[], key: string) {
+  const next = update(stateAfter(events), press(key))
+  return Array.isArray(next) ? next[1].intent : undefined
+}
+
+/** Returns the result event for keys that were deleted one by one, given with the newest first. */
+function deletedEvent(keys: readonly string[]): Event {
+  const value = { text: 'v', isDescription: false }
+  const rows = keys.map((key, index) => {
+    return { key, value, revisionBefore: keys.length - index, sinceCount: index + 1 }
+  })
+  const query = { method: 'deleted', params: { prefix: '', isRecent: false } }
+  return { what: 'answered', query, result: { rows, count: keys.length, leasedCount: 0 } } as Event
+}
+
+test('a later deletion moves neither the selection nor the cursor among the deleted keys', () => {
+  const events = [press('x'), deletedEvent(['/shown']), deletedEvent(['/later', '/shown'])]
+  expect(intentAfter(events, 'b')).toMatchObject({ keys: ['/shown'] })
+  expect(intentAfter(events, 'S')).toMatchObject({ since: 2 })
+})
+
+test('the deleted keys open on the newest deletion, not on that of a cached list', () => {
+  const health = { what: 'answered', query: { method: 'backup', params: {} } } as Event
+  const events = [deletedEvent(['/old']), press('x'), health, deletedEvent(['/new', '/old'])]
+  expect(intentAfter(events, 'b')).toMatchObject({ keys: ['/new'] })
+})
+
+test('a later change does not move the cursor among the changed keys', () => {
+  const query = { method: 'changedRows', params: { prefix: '', at: '1' } }
+  const changed = (...keys: string[]) =>
+    ({ what: 'answered', query, result: { rows: keys.map((key) => ({ key })) } }) as Event
+  const past: Event = { what: 'resolved', prompt: 'moment', revision: 1 }
+  const events = [past, changed('/shown'), changed('/later', '/shown')]
+  expect(intentAfter(events, 'b')).toMatchObject({ key: '/shown' })
+})
+
+test('a later change does not move the selection in the history', () => {
+  const query = { method: 'history', params: { key: '/1000' } }
+  const history = (...revisions: number[]) => {
+    const changes = revisions.map((revision) => ({ revision, from: revision - 1, to: revision }))
+    return { what: 'answered', query, result: { changes } } as Event
+  }
+  const events = [pageEvent(undefined, 1000, false), history(5), press('h'), history(6, 5)]
+  expect(intentAfter(events, 'b')).toMatchObject({ key: '/1000', at: '5' })
+})

@@ -206,6 +206,17 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(Object.keys(await cluster.contents())).toEqual(['/app/second0', '/app/third0'])
   })
 
+  test('a later deletion does not move the selection of deleted keys', async () => {
+    await cluster.loseKeys('/app/shown', 1)
+    await open({ in: '/app/', showsDeleted: true })
+    await page.getByRole('checkbox', { name: 'Select /app/shown0', checked: true }).waitFor()
+    await cluster.loseKeys('/app/later', 1)
+    await page.getByRole('checkbox', { name: 'Select /app/later0' }).waitFor()
+    await button('Restore 1 selected…').click()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/app/shown0': 'v' })
+  })
+
   test('opens a deleted directory by its path, and restores its only, leased key', async () => {
     await cluster.put('/a/k', 'v')
     await cluster.run('put', '/gone/k', 'v', '--lease', await cluster.grantLease())

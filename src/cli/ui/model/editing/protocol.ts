@@ -28,7 +28,14 @@ export type RestoreIntent = { include?: OptionalKind[] } & (
    * were deleted at the revision `since` or later, or at any revision without `since`. Keys with a
    * lease cannot be selected, so with `keys`, those deleted since `since` are offered too.
    */
-  | { what: 'undelete'; prefix: string; keys: string[] | undefined; since?: number }
+  | {
+      what: 'undelete'
+      prefix: string
+      keys: string[] | undefined
+      since?: number
+      /** Adds all keys of the deletion at `since` to `keys`, because a list may omit some. */
+      isWholeDeletion?: boolean
+    }
 )
 
 /**

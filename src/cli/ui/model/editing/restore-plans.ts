@@ -90,7 +90,7 @@ export async function planRestoreOfDeleted(
   source: Source,
   destination: Destination,
 ): Promise<RestorePlan> {
-  const { prefix, keys, since } = intent
+  const { prefix, keys, since, isWholeDeletion } = intent
   const deleted = await openDeletedKeys(source, { prefix, since: keys ? undefined : since })
   const collector = new RestoreCollector(intent, destination)
   const selection = keys && new DeletedSelection(keys)
@@ -100,7 +100,10 @@ export async function planRestoreOfDeleted(
       const item = planRestoration(deletedKey, collector.leases)
       const isLeased = deletedKey.kv.lease !== 0n
       hasLeasedKeys ||= isLeased
-      const isOffered = isLeased && deletedKey.deletion.revisionBefore + 1 >= (since ?? Infinity)
+      const deletedAt = deletedKey.deletion.revisionBefore + 1
+      const isOffered = isLeased
+        ? deletedAt >= (since ?? Infinity)
+        : isWholeDeletion && deletedAt === since
       if (isOffered && !isSkipped(item)) selection?.add(deletedKey)
       selection?.observe(deletedKey, item)
       if (selection?.has(deletedKey) === false && !isOffered) continue

@@ -6,17 +6,23 @@ import type { DeletedList, DeletedRow, RestoreIntent } from '../protocol.js'
 import { isApproximate } from './revision-times.js'
 
 /**
- * Returns the selected keys that are still listed. Until the user has made a `choice`, the keys of
- * the newest deletion are selected.
+ * The keys that the user has checked, or a whole deletion, identified by its `revisionBefore`. It
+ * is undefined while no key has been listed.
  */
-export function selectedDeletedKeys(
-  rows: readonly DeletedRow[],
-  choice: ReadonlySet<string> | undefined,
-): string[] {
-  const isSelected = ({ key, revisionBefore }: DeletedRow): boolean =>
-    choice?.has(key) ?? revisionBefore === rows[0]?.revisionBefore
-  return rows.filter(isSelected).map(({ key }) => key)
-}
+export type DeletedChoice = ReadonlySet<string> | number | undefined
+
+/**
+ * Chooses the newest deletion when keys are first listed. A view keeps the result, so that a later
+ * deletion by another client does not move the selection.
+ */
+export const keepChoice = (choice: DeletedChoice, rows: readonly DeletedRow[]): DeletedChoice =>
+  choice ?? rows[0]?.revisionBefore
+
+/** Returns the selected rows that are still listed. */
+export const selectedRows = (rows: readonly DeletedRow[], choice: DeletedChoice): DeletedRow[] =>
+  rows.filter(({ key, revisionBefore }) =>
+    typeof choice === 'number' ? revisionBefore === choice : choice?.has(key),
+  )
 
 /** A restore that a "Deleted" view offers, and the number of keys that it covers. */
 export interface OfferedRestore {
@@ -30,22 +36,21 @@ export const restoreSince = (prefix: string, row: DeletedRow): OfferedRestore =>
   count: row.sinceCount,
 })
 
-/**
- * Offers to restore the selection. Until the user has made a `choice`, that is the whole newest
- * deletion, even if the list has only a part of it.
- */
+/** Offers to restore the selection. A chosen deletion includes its keys that are not listed. */
 export function restoreSelected(
   prefix: string,
   rows: readonly DeletedRow[],
-  choice: ReadonlySet<string> | undefined,
+  choice: DeletedChoice,
 ): OfferedRestore {
-  const keys = selectedDeletedKeys(rows, choice)
-  const [newest] = rows
-  if (choice === undefined && newest !== undefined && newest.sinceCount > keys.length)
-    return restoreSince(prefix, newest)
-  const oldest = rows.findLast(({ key }) => key === keys.at(-1))
-  const since = oldest && { since: oldest.revisionBefore + 1 }
-  return { intent: { what: 'undelete', prefix, keys, ...since }, count: keys.length }
+  const selected = selectedRows(rows, choice)
+  const intent = { what: 'undelete', prefix, keys: selected.map(({ key }) => key) } as const
+  const oldest = selected.at(-1)
+  if (oldest === undefined) return { intent, count: 0 }
+  const since = oldest.revisionBefore + 1
+  const isWholeDeletion = typeof choice === 'number'
+  const laterCount = rows.findLast((row) => row.revisionBefore >= since)?.sinceCount ?? 0
+  const count = isWholeDeletion ? oldest.sinceCount - laterCount : selected.length
+  return { intent: { ...intent, since, isWholeDeletion }, count }
 }
 
 /** Returns the selection with `key` added, or removed if it was selected. */

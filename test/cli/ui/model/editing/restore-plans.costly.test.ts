@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { describeReadOnlyRestore } from '../../../../../src/cli/ui/model/editing/read-only.js'
 import { equivalentCommand } from '../../../../../src/cli/ui/model/equivalent-command.js'
 import {
+  keepChoice,
   restoreSelected,
   restoreSince,
 } from '../../../../../src/cli/ui/model/history/deleted-view.js'
@@ -126,7 +127,7 @@ test.each([
   await cluster.run('put', '/app/leased', 'v', '--lease', lease)
   await cluster.clear()
   const { rows } = await cluster.ui.call('deleted', { prefix: '/app/', isRecent: false })
-  const { intent } = restoreSelected('/app/', rows, choice)
+  const { intent } = restoreSelected('/app/', rows, keepChoice(choice, rows))
   const { restore, items } = await cluster.ui.call('plan', intent)
   expect(items.map(({ key }) => key)).toEqual(Object.keys(selected))
   expect(restore?.options).toEqual([{ kind: 'leased', count: 1, firstKeys: ['/app/leased'] }])
@@ -171,13 +172,26 @@ test('restores everything deleted since a row, including keys that are not liste
   await cluster.loseKeys('/app/many/', 1200)
   const prefix = '/app/'
   const listRows = async () => (await cluster.ui.call('deleted', { prefix, isRecent: false })).rows
-  expect(restoreSelected(prefix, await listRows(), undefined).count).toBe(1200)
   await cluster.loseKeys('/app/newer', 1)
   const [, row] = await listRows()
   const offer = row && restoreSince(prefix, row)
   expect(offer?.count).toBe(1201)
   const keys = Object.keys((offer && (await writeBothWays(offer.intent))) ?? {})
   expect([keys.length, keys.includes('/app/older0')]).toEqual([1201, false])
+})
+
+test('a chosen deletion has its unlisted keys, and none that were deleted later', async () => {
+  const prefix = '/app/'
+  const listRows = async () => (await cluster.ui.call('deleted', { prefix, isRecent: false })).rows
+  await cluster.loseKeys('/app/many/', 1200)
+  const firstRows = await listRows()
+  const choice = keepChoice(undefined, firstRows)
+  await cluster.loseKeys('/app/newer', 1)
+  for (const rows of [firstRows, await listRows()]) {
+    const { intent, count } = restoreSelected(prefix, rows, keepChoice(choice, rows))
+    const { writtenCount } = await cluster.ui.call('plan', intent)
+    expect([count, writtenCount]).toEqual([1200, 1200])
+  }
 })
 
 test('a snapshot names a command that restores its deleted keys, instead of --write', async () => {
