@@ -257,7 +257,7 @@ test.each([80, 40].flatMap((columns) => longKeys.map((key) => ({ columns, key })
   },
 )
 
-test('recounts a large directory some seconds after a single change', () => {
+test('recounts a large directory a moment after a single change', () => {
   const params = { prefixes: ['/big/'], at: undefined }
   const query = { method: 'counts', params } as const
   const row = { key: '/big/k', size: 0, revision: 2, value: undefined }
@@ -266,7 +266,7 @@ test('recounts a large directory some seconds after a single change', () => {
     { what: 'news', liveUpdate: { revision: 2, rows: [row] } },
   ])
   const isStaleAt = (now: number) => withTick(state, now).results.get(queryKey(query))?.isStale
-  expect([2000, 6000].map(isStaleAt)).toEqual([false, true])
+  expect([500, 1000].map(isStaleAt)).toEqual([false, true])
 })
 
 const press = (key: string): Event => ({ what: 'key', key })

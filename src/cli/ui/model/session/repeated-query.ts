@@ -8,10 +8,10 @@ export const retryDelayMs = 3000
 
 /**
  * Returns how long to wait after a request before it is repeated, which limits the load on a busy
- * cluster. The wait is capped, because a request that spans an outage takes as long as the outage.
+ * cluster. The wait is capped, because the UI says that it is live while the result is stale.
  */
 export const reloadDelayMs = (durationMs: number): number =>
-  Math.max(500, durationMs, Math.min(5 * durationMs, 10_000))
+  Math.max(500, Math.min(durationMs, 2000))
 
 export type Outcome<Result> = { result: Result; error?: never } | { result?: never; error: Error }
 

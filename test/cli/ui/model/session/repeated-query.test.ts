@@ -93,8 +93,8 @@ test.each([
   expect(requests).toHaveLength(count)
 })
 
-test('the delay of a reload grows with the duration of the request', () => {
-  expect([0, 400, 5000, 30_000].map(reloadDelayMs)).toEqual([500, 2000, 10_000, 30_000])
+test('the delay of a reload grows with the duration of the request, up to two seconds', () => {
+  expect([0, 400, 1500, 30_000].map(reloadDelayMs)).toEqual([500, 500, 1500, 2000])
 })
 
 const put = { what: 'put', key: '/k', value: '', revision: 1 } as const
