@@ -5,7 +5,7 @@ import { ownValue } from '../../../platform/own-value.js'
 import { toggleKind } from '../model/editing/restore-options.js'
 import { parentDirectory, splitKey } from '../model/format.js'
 import { valueToCopy } from '../model/keys/clipboard.js'
-import type { ChangeIntent, Moment, PathLocation } from '../model/protocol.js'
+import type { ChangeIntent, Moment, PathLocation, PutIntent } from '../model/protocol.js'
 import { missingViewReason, readOnlyReason } from '../model/session/capabilities.js'
 import type { Shortcut } from './hints.js'
 import { computeLayout } from './layout.js'
@@ -46,7 +46,7 @@ export type Effect =
       readonly key: string
       readonly value: string
       readonly draft: string | undefined
-      readonly revision: number
+      readonly revision: PutIntent['revision']
     }
   /** Plans a new key, and keeps its value as a draft until it is written. */
   | { readonly do: 'create'; readonly key: string; readonly value: string }
@@ -432,7 +432,10 @@ function editSelection(state: State): Transition {
     return withMessage(state, `This is a Kubernetes object: ${kubectlHint}`)
   if (isMasked) return withMessage(state, 'This is a secret; press s to reveal it')
   if (!isText) return withMessage(state, 'This value is not text, so it cannot be edited here')
-  return [state, { do: 'edit', key, value, draft: state.drafts.get(key)?.value, revision }]
+  const draft = state.drafts.get(key)
+  // An edit that is resumed after a conflict overwrites, or a busy key could never be written.
+  const base = draft !== undefined && draft.planId === undefined ? 'any' : revision
+  return [state, { do: 'edit', key, value, draft: draft?.value, revision: base }]
 }
 
 function restoreSelection(state: State): Transition {

@@ -5,7 +5,7 @@
 
 import { errorMessage } from '../../../platform/error-message.js'
 import { isAffected } from '../model/keys/affected.js'
-import type { LiveUpdate, SessionInfo } from '../model/protocol.js'
+import type { LiveUpdate, PutIntent, SessionInfo } from '../model/protocol.js'
 import { ScreenError } from '../model/screen-error.js'
 import type { SessionPool } from '../model/session/session-pool.js'
 import type { SourceSession } from '../model/session/source-session.js'
@@ -311,7 +311,7 @@ class TerminalUi {
   }
 
   /** Plans the write of a typed value. The `revision` of a new key is 0. */
-  async #planPut(put: { key: string; value: string; revision: number }): Promise<Event> {
+  async #planPut(put: Omit<PutIntent, 'what'>): Promise<Event> {
     const outcome = await this.#session.methods
       .plan({ what: 'put', ...put })
       .catch((error) => ({ problem: errorMessage(error) }))

@@ -42,28 +42,31 @@ function useDraft({ value, isDeleted }: EditorProps) {
   const [original, setOriginal] = useState(latest.stored)
   const [text, setText] = useState(() => normalizeLineEndings(original))
   const [base, setBase] = useState(latest)
+  /** The user's choice to overwrite also covers later changes, but not a deletion. */
+  const [overwrites, setOverwrites] = useState(false)
+  const revision = overwrites ? 'any' : base.revision
+  const hasConflict = overwrites ? latest.revision === 0 : latest.revision !== base.revision
   const [intent, setIntent] = useState<ChangeIntent>()
   const isNew = value === undefined
   const stored = useMemo(() => restoreLineEndings(text, original), [text, original])
   useEffect(() => {
     const hasNothingToWrite = isNew
       ? name === '' || name.endsWith('/')
-      : stored === base.stored && base.revision > 0
+      : stored === base.stored && base.revision > 0 && !overwrites
     if (hasNothingToWrite) {
       setIntent(undefined)
       return undefined
     }
-    const { revision } = base
     const putIntent = { what: 'put', key: name, value: stored, revision } as const
     const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
     return () => clearTimeout(timer)
-  }, [name, stored, base, isNew])
+  }, [name, stored, base, isNew, overwrites])
   const { result, last, error, reload } = useQuery('plan', intent)
   const isCurrent =
     intent?.what === 'put' &&
     intent.value === stored &&
     intent.key === name &&
-    intent.revision === base.revision
+    intent.revision === revision
   return {
     name,
     setName,
@@ -75,13 +78,16 @@ function useDraft({ value, isDeleted }: EditorProps) {
       setText(normalizeLineEndings(version.stored))
       setBase(version)
     },
-    setBase,
+    overwrite(version: Version): void {
+      setBase(version)
+      setOverwrites(version.revision > 0)
+    },
     planAgain: reload,
     isNew,
     isChanged: stored !== base.stored || (isNew && name !== initialName),
     breaksJson: JsonText.parse(base.stored) !== undefined && JsonText.parse(stored) === undefined,
     /** The current value, if another client has changed the key since editing began. */
-    conflictingValue: latest.revision === base.revision ? undefined : latest,
+    conflictingValue: hasConflict ? latest : undefined,
     displayedPlan: last?.result,
     plan: isCurrent ? result : undefined,
     refusal: error?.message,
@@ -143,7 +149,7 @@ export function Editor(props: EditorProps): JSX.Element {
         <ConflictNotice
           theirs={conflictingValue}
           onAcceptTheirs={() => draft.takeOver(conflictingValue)}
-          onOverwrite={() => draft.setBase(conflictingValue)}
+          onOverwrite={() => draft.overwrite(conflictingValue)}
         />
       )}
       {isAskingToDiscard && (

@@ -194,6 +194,7 @@ export function PlanActions({
     void callMethod('write', { plan: plan.id }).then(onWritten, onFailed)
   }
   const isDeleting = plan !== undefined && plan.deletedCount > 0
+  const skipNote = plan?.isOverwrite ? '' : 'Keys that change in the meantime are skipped. '
   const verb = isDeleting && plan.writtenCount === 0 ? 'Delete' : 'Write'
   return (
     <div class="doing">
@@ -204,11 +205,7 @@ export function PlanActions({
       )}
       {plan?.refusal !== undefined && <RejectionNotice reason={plan.refusal} />}
       {plan !== undefined && plan.refusal === undefined && count > 0 && (
-        <p class="dim">
-          {isWriting
-            ? 'Writing…'
-            : 'Keys that change in the meantime are skipped. You can undo this.'}
-        </p>
+        <p class="dim">{isWriting ? 'Writing…' : `${skipNote}You can undo this.`}</p>
       )}
       <p class="actions">
         {plan !== undefined && plan.refusal === undefined && count > 0 && (

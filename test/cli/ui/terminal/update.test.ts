@@ -317,3 +317,17 @@ test('a later change does not move the selection in the history', () => {
   const events = [pageEvent(undefined, 1000, false), history(5), press('h'), history(6, 5)]
   expect(intentAfter(events, 'b')).toMatchObject({ key: '/1000', at: '5' })
 })
+
+test('an edit that is resumed after a conflict overwrites the key', () => {
+  const key = '/1000'
+  const query = { method: 'value', params: { key, at: undefined, isRevealed: false } }
+  const result = { key, stored: 'theirs', revision: 7, isText: true }
+  const loaded = [pageEvent(undefined, 1000, false), { what: 'answered', query, result } as Event]
+  const outcome = { problem: 'another client has changed this key' }
+  const conflict: Event = { what: 'edited', key, value: 'mine', isNew: false, outcome }
+  const edits = [loaded, [...loaded, conflict]].map((it) => update(stateAfter(it), press('e')))
+  expect(edits).toMatchObject([
+    [{}, { revision: 7 }],
+    [{}, { revision: 'any', draft: 'mine' }],
+  ])
+})

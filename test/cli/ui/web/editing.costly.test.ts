@@ -1,7 +1,7 @@
 // These tests check in a real browser that the page writes, restores and copies exactly what the
 // user has asked for, also during an outage.
 import fc from 'fast-check'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser, Page, Route as PageRoute } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { formatRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { tsctl } from '../../../support/cli/tools.js'
@@ -82,6 +82,23 @@ describeWithBrowser('changing keys in the web UI', () => {
     await button('Indent JSON').click()
     await confirm('Write 1 key')
     expect(await cluster.contents()).toEqual({ '/k': '{\n  "a": 1\n}' })
+  })
+
+  test('Overwrite also covers the changes that follow it', async () => {
+    await cluster.put('/k', 'old')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await field().fill('mine')
+    await cluster.put('/k', 'first')
+    await button('Overwrite').click()
+    await cluster.put('/k', 'second')
+    await page.getByText('second → mine').waitFor()
+    expect(await button('Overwrite').count()).toBe(0)
+    const changeAgain = (route: PageRoute) =>
+      cluster.put('/k', 'third').then(() => route.continue())
+    await page.route('**/ask/write', changeAgain, { times: 1 })
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': 'mine' })
   })
 
   test('a restore includes added and leased keys only if their boxes are checked', async () => {

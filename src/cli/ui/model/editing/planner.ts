@@ -2,7 +2,8 @@
 // list of steps that each write or delete one key. The plan is checked against the user's
 // permissions and the context's guards (configured write restrictions), previewed, and then
 // executed exactly as previewed. It can be undone afterward. A key is written only if it has not
-// changed since the plan was made, so concurrent changes are never overwritten.
+// changed since the plan was made, so concurrent changes are never overwritten unrecorded: if the
+// user has chosen to overwrite them, the key is planned again with the value that it now has.
 
 import assert from 'node:assert'
 import type { GuardError } from '../../../../connection/contracts/guard.js'
@@ -23,7 +24,14 @@ import { commandArgs } from '../../../runtime/suggested/command-args.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
 import { changeKindOf } from '../keys/rows.js'
 import { diffValues } from '../keys/value.js'
-import type { ChangeIntent, Plan, PlanItem, RestoreIntent, WriteResult } from '../protocol.js'
+import type {
+  ChangeIntent,
+  Plan,
+  PlanItem,
+  PutIntent,
+  RestoreIntent,
+  WriteResult,
+} from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
 import { copyChange, keyCountNote, StepCollector } from './plan-steps.js'
 import { planRestoreOfDeleted, planRestoreToMoment } from './restore-plans.js'
@@ -56,6 +64,8 @@ interface PreparedPlan {
   /** The ID of the write that this plan undoes completely, if any. */
   readonly undoneId?: number | undefined
   readonly restore?: Plan['restore']
+  /** Set if the plan is made again when its key has changed. */
+  readonly overwrite?: PutIntent
   /** Set once an attempt to write the plan has failed. */
   readonly progress?: WriteProgress
 }
@@ -80,6 +90,12 @@ interface WriteProgress {
 const maxRetained = 20
 
 const maxPreviewItems = 500
+
+/** The maximum number of times that an overwrite is planned again, each after a conflict. */
+const maxReplans = 20
+
+const overwriteNote =
+  'This overwrites the value that the key has when it is written, and keeps its lease, if any.'
 
 const separator = Buffer.from('/')
 
@@ -121,6 +137,7 @@ export class Planner {
       notes: [...notes],
       refusal: rejection,
       command,
+      isOverwrite: prepared.overwrite !== undefined,
       restore,
     }
   }
@@ -131,7 +148,7 @@ export class Planner {
    * and the next call writes the rest as a part of the same change.
    */
   async write(id: number): Promise<WriteResult> {
-    const prepared = this.#plans.get(id)
+    let prepared = this.#plans.get(id)
     if (prepared === undefined)
       throw new ScreenError('this preview has expired: preview the change again')
     this.#plans.delete(id)
@@ -145,6 +162,11 @@ export class Planner {
     let skippedKeys: WriteResult['skippedKeys']
     try {
       skippedKeys = await this.#writeRemainingSteps(prepared, progress)
+      for (let count = 0; count < maxReplans && prepared.overwrite; count++) {
+        if (skippedKeys[0]?.reason !== 'changed') break
+        prepared = await this.#preparePut(prepared.overwrite)
+        skippedKeys = await this.#writeRemainingSteps(prepared, progress)
+      }
     } catch (error) {
       storeBounded(this.#plans, id, { ...prepared, progress })
       const { writtenSteps, unconfirmedSteps } = progress
@@ -275,14 +297,13 @@ export class Planner {
     }
   }
 
-  async #preparePut({
-    key: name,
-    value,
-    revision,
-  }: ChangeIntent & { what: 'put' }): Promise<PreparedPlan> {
+  async #preparePut(intent: PutIntent): Promise<PreparedPlan> {
+    const { key: name, value, revision } = intent
     const key = argToBytes(name)
     const [kv] = await (await this.#deps.openLatest()).get([key])
-    if ((kv?.modRevision ?? 0) !== revision) {
+    if (kv === undefined && revision !== 0)
+      throw new ScreenError('another client has deleted this key since it was loaded')
+    if (revision !== 'any' && (kv?.modRevision ?? 0) !== revision) {
       throw new ScreenError(
         revision === 0
           ? 'this key already exists'
@@ -294,7 +315,8 @@ export class Planner {
     rejectKubernetesObjects([step])
     const title = revision === 0 ? `New key ${name}` : `Change ${name}`
     const args = commandArgs(['put', ...(lease === 0n ? [] : ['--ignore-lease'])], [name, value])
-    return { title, steps: [step], notes: [], command: this.#deps.formatCommand(args) }
+    const plan = { title, steps: [step], notes: [], command: this.#deps.formatCommand(args) }
+    return revision === 'any' ? { ...plan, notes: [overwriteNote], overwrite: intent } : plan
   }
 
   async #deletionSteps(range: KeyRange): Promise<PlannedChange[]> {

@@ -13,12 +13,22 @@ export interface EditingMethods {
 
 /** A change that the user wants to make. The `plan` method turns it into a `Plan`. */
 export type ChangeIntent =
-  /** `revision` is the mod revision that the user saw, or 0 if the key must not exist. */
-  | { what: 'put'; key: string; value: string; revision: number }
+  | PutIntent
   | { what: 'delete'; key: string }
   | { what: 'deleteLevel'; prefix: string }
   | RestoreIntent
   | { what: 'undo'; write: number }
+
+export interface PutIntent {
+  what: 'put'
+  key: string
+  value: string
+  /**
+   * The mod revision that the user saw, or 0 if the key must not exist. With `any`, the user has
+   * chosen to overwrite whichever value the key has when it is written.
+   */
+  revision: number | 'any'
+}
 
 export type RestoreIntent = { include?: OptionalKind[] } & (
   | /** Restores a key or a directory to its state at a moment. */
@@ -70,6 +80,8 @@ export interface Plan {
   refusal: string | undefined
   /** The equivalent tsctl command. */
   command: string
+  /** Whether a key that changes after the preview is written anyway, instead of being skipped. */
+  isOverwrite?: boolean
   /** For a restore, what it was planned for, and the keys that the user may include in it. */
   restore?: { intent: RestoreIntent; options: OptionalKeys[] } | undefined
 }
