@@ -3,6 +3,7 @@
 
 import type { JSX } from 'preact'
 import { escapeInvisible } from '../model/format.js'
+import { describeLeasedKeys } from '../model/history/deleted-view.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import type { DeletedRow, Row } from '../model/protocol.js'
 import { formatKeyCount, Icon } from './components.js'
@@ -36,8 +37,8 @@ export function DirectorySummary(): JSX.Element {
   const { in: prefix, at } = route
   const shorten = useShortKeys('.detail .recent .name')
   const { result, error } = useQuery('recent', at || !isReady ? undefined : { prefix })
-  const deletedRows = deleted.result?.rows ?? []
-  if (result === undefined || result.count + deletedRows.length === 0) {
+  const { rows: deletedRows = [], leasedCount = 0 } = deleted.result ?? {}
+  if (result === undefined || result.count + deletedRows.length + leasedCount === 0) {
     return (
       <section class="detail" aria-label="Value">
         {error && <p class="blank dim">The last changes are unknown.</p>}
@@ -83,6 +84,7 @@ export function DirectorySummary(): JSX.Element {
           )}
         </button>
       ))}
+      {leasedCount > 0 && <p class="cut">{describeLeasedKeys(leasedCount)}</p>}
       {sessionInfo.canWrite && !isProtected && prefix.endsWith('/') && result.count > 0 && (
         <p class="actions">
           <button type="button" onClick={() => setIntent({ what: 'deleteLevel', prefix })}>

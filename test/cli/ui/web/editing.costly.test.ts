@@ -251,6 +251,13 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/a/k': 'v', '/gone/k': 'v (leased)' })
   })
 
+  test('Last changes says that it omits a deleted key that had a lease', async () => {
+    await cluster.run('put', '/app/k', 'v', '--lease', await cluster.grantLease())
+    await cluster.delete('/app/k')
+    await open({ in: '/app/' })
+    await page.getByText('1 deleted key that had a lease is not listed').waitFor()
+  })
+
   test('u undoes a write whose response was lost', async () => {
     await using failing = await startEditedCluster(shortTimeouts)
     await failing.put('/k', 'old')

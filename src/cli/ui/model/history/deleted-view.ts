@@ -73,6 +73,11 @@ export function formatDeletionMoment(
 export const hasDeletedKeys = ({ count, leasedCount }: DeletedList): boolean =>
   count + leasedCount > 0
 
+/** Says what a search or the last changes omit, as `find --deleted` does by default. */
+export const describeLeasedKeys = (count: number): string =>
+  `${formatCount(count, 'deleted key that had a lease is', 'deleted keys that had a lease are')} ` +
+  'not listed; find --deleted --include-leased lists such keys'
+
 /** Returns the sentences that say what was searched, and what the list omits. */
 export function describeDeletedList(list: DeletedList): string[] {
   const { rows, count, leasedCount, fromRevision, warnings } = list

@@ -4,6 +4,7 @@ import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { listDeletedKeys, toSearchRow } from '../history/deleted-rows.js'
+import { describeLeasedKeys } from '../history/deleted-view.js'
 import type { SearchBatch, StreamMethods } from '../protocol.js'
 import type { SourceCache } from '../session/source-cache.js'
 import { createTextMatcher, maxMatches, omittedMatchesWarning, searchRows } from './rows.js'
@@ -40,8 +41,9 @@ export async function* searchKeys(
   const outcome = await cache
     .withLatest((source) => listDeletedKeys(source, deletedQuery))
     .then(
-      ({ rows }) => ({
+      ({ rows, leasedCount }) => ({
         rows: rows.slice(0, remainingCount).map(toSearchRow),
+        ...(leasedCount > 0 && { warning: describeLeasedKeys(leasedCount) }),
         ...(rows.length > remainingCount && { warning: omittedMatchesWarning }),
       }),
       (error: Error) => ({ rows: [], warning: `deleted keys were not searched: ${error.message}` }),

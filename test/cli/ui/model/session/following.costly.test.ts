@@ -146,3 +146,14 @@ test('a search says so if it omits existing or deleted keys, and only then', asy
   await changed(await write('del /many/key500'))
   expect(await search()).toEqual(cut)
 })
+
+test('a search counts the matches that it omits because they had a lease', async () => {
+  const lease = (await run('lease grant 600 --columns=id')).trim()
+  for (const name of ['wanted', 'other']) await run(`put /leased/${name} v --lease ${lease}`)
+  await run(`lease revoke ${lease}`)
+  await using ui = await startWebUiServer(['ui'], env)
+  let last: SearchBatch | undefined
+  const query = { prefix: '/leased/', text: 'wanted', at: undefined }
+  for await (const batch of readStream(ui, 'find', query)) last = batch
+  expect(last?.warning).toMatch(/^1 deleted key that had a lease is not listed/)
+})
