@@ -59,6 +59,13 @@ const twoHexDigits = (code: number): string => code.toString(16).padStart(2, '0'
 const loneSurrogate = '[\\udc80-\\udcff](?<![\\ud800-\\udbff].)'
 const invisiblePattern = new RegExp(`${invisibleCharacter}|${loneSurrogate}`, 'g')
 
+/**
+ * Removes the differences of case, for a search. The two conversions unite forms such as `ß` and
+ * `SS`, and the replacement removes the dot that the Turkish `İ` leaves behind.
+ */
+export const foldCase = (text: string): string =>
+  text.toLowerCase().toUpperCase().replaceAll('I\u0307', 'I')
+
 /** Splits a key into its directory and its last path segment. */
 export function splitKey(key: string): readonly [level: string, name: string] {
   const nameStart = key.replace(/\/$/, '').lastIndexOf('/') + 1

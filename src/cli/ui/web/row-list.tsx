@@ -4,7 +4,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { humanSize } from '../../output/text/numbers.js'
-import { escapeInvisible, parentDirectory, splitKey } from '../model/format.js'
+import { escapeInvisible, foldCase, parentDirectory, splitKey } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { indexOfKey, rowCount, rowsBetween } from '../model/keys/listing.js'
@@ -321,9 +321,12 @@ function ValuePreview({
 
 /** Highlights the first occurrence of the search text `find`. */
 function highlightMatch(text: string, find: string | undefined): JSX.Element | string {
-  const matchStart = find ? text.toLowerCase().indexOf(find.toLowerCase()) : -1
-  if (find === undefined || matchStart < 0) return text
-  const matchEnd = matchStart + find.length
+  if (!find) return text
+  const folded = foldCase(text)
+  const matchStart = folded.indexOf(foldCase(find))
+  // The offsets do not apply to `text` if folding has changed its length, as `ß` does.
+  if (matchStart < 0 || folded.length !== text.length) return text
+  const matchEnd = matchStart + foldCase(find).length
   // Shorten the text before a distant match, which would otherwise be out of view.
   const leadingText =
     matchStart > 24 ? `…${text.slice(matchStart - 16, matchStart)}` : text.slice(0, matchStart)

@@ -2,6 +2,7 @@
 // keys below a prefix a page at a time, optionally compared with a past revision, and it searches
 // them for a text.
 
+import { isAscii, isUtf8 } from 'node:buffer'
 import {
   compareSources,
   type Difference,
@@ -13,6 +14,7 @@ import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
+import { foldCase } from '../format.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from '../protocol.js'
 import { maxPageRows } from './listing.js'
 import { previewValue } from './preview.js'
@@ -232,16 +234,18 @@ export function createTextMatcher({
   text: string
 }): (kv: KeyValueView) => boolean {
   const nameOffset = text.startsWith('/') ? 0 : argToBytes(prefix).length
-  const regex = new RegExp(text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'iu')
-  // Decoding as latin1 is much faster, and suffices to find ASCII.
-  const isAscii = argToBytes(text).every((byte) => byte < 0x80)
+  const folded = foldCase(text)
+  const ascii = isAscii(argToBytes(text)) ? text.toLowerCase() : undefined
   // `bytesToArg()` is slow for binary values, and only a text with invalid UTF-8 needs it.
-  const decode = /\p{Surrogate}/u.test(text)
-    ? bytesToArg
-    : (data: Buffer) => data.toString(isAscii ? 'latin1' : 'utf8')
-  const containsText = (data: Buffer): boolean => regex.test(decode(data))
+  const decode = /\p{Surrogate}/u.test(text) ? bytesToArg : (data: Buffer) => data.toString()
+  // Decoding a binary value as latin1 is many times faster, and suffices to find ASCII.
+  const containsText = (data: Buffer): boolean =>
+    ascii !== undefined && (isAscii(data) || !isUtf8(data))
+      ? data.toString('latin1').toLowerCase().includes(ascii)
+      : foldCase(decode(data)).includes(folded)
   const containsEscapedText = (data: Buffer): boolean =>
-    data.includes('\\') && regex.test(JsonText.parse(data.toString())?.unescaped().text ?? '')
+    data.includes('\\') &&
+    foldCase(JsonText.parse(data.toString())?.unescaped().text ?? '').includes(folded)
   return ({ key, value }) =>
     containsText(key.subarray(nameOffset)) || containsText(value) || containsEscapedText(value)
 }

@@ -94,9 +94,37 @@ test.each([
   ['москва', 'Москва', true],
   ['москва', '{"city":"\\u041cосква"}', true],
   ['москва', 'Минск', false],
+  ['istanbul', 'İstanbul', true],
+  ['İSTANBUL', 'istanbul', true],
+  ['istanbul', '["\\u0130stanbul"]', true],
+  ['ISPARTA', 'ısparta', true],
+  ['strasse', 'Straße', true],
+  ['οδοσ', 'ΟΔΟΣ', true],
   ['a.c', 'abc', false],
   ['A-(b', 'a-(B', true],
 ])('a search for %s in %s finds it: %s', (text, value, isFound) => {
   const kv = createKeyValue({ key: Buffer.from('/k'), value: Buffer.from(value), lease: 0n })
   expect(createTextMatcher({ prefix: '', text })(kv)).toBe(isFound)
+})
+
+test.each([
+  ['NEEDLE', ['latin1']],
+  ['москва', ['utf8']],
+])('a search for %s decodes a binary value once, as %s', (text, expected) => {
+  const value = Buffer.concat([Buffer.alloc(100, 0xff), Buffer.from('Needle Москва')])
+  const decodings: string[] = []
+  value.toString = (encoding = 'utf8', ...range) => {
+    decodings.push(encoding)
+    return Buffer.prototype.toString.call(value, encoding, ...range)
+  }
+  // `createKeyValue()` would replace the buffer that records its decodings.
+  const kv = { key: Buffer.from('/k'), value } as KeyValueView
+  expect(createTextMatcher({ prefix: '', text })(kv)).toBe(true)
+  expect(decodings).toEqual(expected)
+})
+
+test('a search for a byte that is not UTF-8 finds that byte and no other', () => {
+  const kv = createKeyValue({ key: Buffer.from('/k'), value: Buffer.of(0xff), lease: 0n })
+  const isFound = (text: string): boolean => createTextMatcher({ prefix: '', text })(kv)
+  expect(['\udcff', '\udcfe'].map(isFound)).toEqual([true, false])
 })
