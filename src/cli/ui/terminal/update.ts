@@ -1,8 +1,7 @@
 // This module is the reducer of the terminal UI: it maps a state and an event to the next state and
 // an optional effect. It is pure, so a test is just a list of events.
 
-import { formatCount } from '../../../platform/plural.js'
-import { skipReasons } from '../model/editing/write-message.js'
+import { formatSkippedKeys } from '../model/editing/write-message.js'
 import type {
   LiveUpdate,
   PathLocation,
@@ -203,7 +202,7 @@ function withWriteResult(
   state: State,
   { written: result, planId }: Event & { what: 'written' },
 ): State {
-  const { skippedKeys, revision, title } = result
+  const { revision, title } = result
   const count = result.writtenCount + result.deletedCount
   const drafts = draftsWithout(state, planId)
   const draft = draftOfPlan(state, planId)
@@ -212,12 +211,7 @@ function withWriteResult(
     count === 0
       ? `Nothing was written${draftNote}`
       : `${title}: done at revision ${revision}; press u to undo`
-  const skippedTexts = skippedKeys.map(
-    ({ key, reason }) => `${key} was skipped: ${skipReasons[reason]}`,
-  )
-  const othersText =
-    skippedKeys.length > 1 ? ` and ${formatCount(skippedKeys.length - 1, 'other key')}` : ''
-  const message = skippedKeys.length === 0 ? outcome : `${outcome}; ${skippedTexts[0]}${othersText}`
+  const message = outcome + formatSkippedKeys(result)
   const otherWrites = state.writes.filter(({ id }) => id !== result.id)
   const writes = count === 0 ? state.writes : [result, ...otherWrites]
   return {

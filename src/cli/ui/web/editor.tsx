@@ -202,7 +202,7 @@ function ConflictNotice({ theirs, onAcceptTheirs, onOverwrite }: ConflictProps):
   const exists = theirs.revision > 0
   return (
     <>
-      <p class="notice warning" role="alert">
+      <p class="notice warning" role="alert" data-blocks-write="first resolve the conflict">
         Another client has {exists ? 'changed' : 'deleted'} this key since you started editing.
         <span class="grow" />
         {theirs.isText && (

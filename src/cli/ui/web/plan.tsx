@@ -129,7 +129,7 @@ export function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | n
 }
 
 export const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
-  <p class="notice warning" role="alert">
+  <p class="notice warning" role="alert" data-blocks-write={reason}>
     <Icon name="lock" /> {escapeInvisible(reason)}
   </p>
 )

@@ -78,8 +78,10 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
 /** A change is written only after its preview has been shown. */
 function confirmChange({ editing, intent, showToast }: AppState): void {
   const button = findElement('[data-does=write]')
+  const reason = findElement('[data-blocks-write]')?.dataset.blocksWrite
   if (button !== null) button.click()
-  else if ((editing ?? intent) !== undefined) showToast('Not written: no change is previewed yet')
+  else if ((editing ?? intent) !== undefined)
+    showToast(`Not written: ${reason ?? 'no change is previewed yet'}`)
 }
 
 /**

@@ -175,6 +175,19 @@ describeWithBrowser('the web UI', () => {
     expect(await run('get /k --print-value-only')).toBe('new\n')
   })
 
+  test('Ctrl+Enter names the guard that blocks a write', async () => {
+    const { endpoint, run } = await startServer()
+    await run('put /orders/1 v')
+    const home = testDir()
+    const contexts = { XDG_CONFIG_HOME: home, XDG_STATE_HOME: home }
+    await commandRunner(contexts)(`context set prod --endpoints ${endpoint} --protect /orders/`)
+    const { page } = await openUi(['/orders/1', '--write', '--context', 'prod'], contexts)
+    await page.getByRole('button', { name: 'Delete…' }).click()
+    const reason = (await page.getByRole('alert').textContent())?.trim()
+    const isShown = page.getByRole('status').getByText(`Not written: ${reason}`).waitFor()
+    await Promise.all([isShown, page.keyboard.press('Control+Enter')])
+  })
+
   test('says where to type the password while the command prompts for it', async () => {
     const { env } = await startServer()
     const ui = liveRun(['ui', '--no-open', '--user', 'eva'], env)
