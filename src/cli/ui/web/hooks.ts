@@ -45,6 +45,9 @@ export interface AppState {
   readonly backup: QueryState<'backup'>
   /** The deleted keys of the directory: all of them in the Deleted view, else the recent ones. */
   readonly deleted: QueryState<'deleted'>
+  /** Whether Space measures the copy of the database that this page has downloaded. */
+  readonly usesCopy: boolean
+  setUsesCopy(usesCopy: boolean): void
   /** The latest batch of changes from the cluster. */
   readonly liveUpdate: LiveUpdate | undefined
   /** Whether the page follows the cluster, and why not. */

@@ -135,6 +135,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [intent, setIntent] = useState<ChangeIntent>()
   const [editing, setEditing] = useState<AppState['editing']>()
   const [command, setCommand] = useState<string>()
+  const [usesCopy, setUsesCopy] = useState(false)
   // The history of a file can be slow to read, so it is searched only on request.
   const needsDeleted = route.showsDeleted || (isReady && sessionInfo.kind === 'cluster')
   const deletedParams = { prefix: route.in, isRecent: !route.showsDeleted }
@@ -167,6 +168,8 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     cluster,
     backup,
     deleted,
+    usesCopy,
+    setUsesCopy,
     liveUpdate,
     liveness,
     showToast,

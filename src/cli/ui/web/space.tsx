@@ -20,9 +20,9 @@ const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastByte
 
 /** The view is measured again only on request, because that reads every value below the prefix. */
 export function SpaceView(): JSX.Element {
-  const { route, sessionInfo } = useApp()
+  const { route, sessionInfo, usesCopy } = useApp()
   const params = { prefix: route.in, at: route.at }
-  const query = useQuery('space', params)
+  const query = useQuery('space', { ...params, usesCopy })
   const usage = query.result
   // The file is read again with each measurement, because the bar subtracts one from the other.
   const fileQuery = useQuery('file', {}, { version: usage })
@@ -83,7 +83,7 @@ function MeasureButtons({
   isFromCopy: boolean
   refresh(): void
 }): JSX.Element {
-  const { showToast } = useApp()
+  const { showToast, setUsesCopy } = useApp()
   const [isDownloading, setDownloading] = useState(false)
   const callAndRefresh = (method: 'oldRevisions' | 'discardCopy'): void => {
     setDownloading(method === 'oldRevisions')
@@ -91,6 +91,7 @@ function MeasureButtons({
       .catch((error: Error) => showToast(error.message))
       .finally(() => {
         setDownloading(false)
+        setUsesCopy(method === 'oldRevisions')
         refresh()
       })
   }

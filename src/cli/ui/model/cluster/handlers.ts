@@ -36,10 +36,10 @@ export function createClusterHandlers(
   let activityFeed: Promise<ActivitySource> | undefined
   const openActivityFeed = () => (activityFeed ??= deps.createActivityFeed(ctx))
   const methods: Handlers<ClusterMethods> = {
-    async space({ prefix, at }) {
-      // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
-      // old revisions.
-      const copy = at === undefined ? await oldRevisionReader?.source : undefined
+    async space({ prefix, at, usesCopy }) {
+      // Unlike the cluster's API, the database copy shows the size of old revisions. Only the page
+      // that has downloaded it uses it, so that a new page gets current sizes without waiting.
+      const copy = usesCopy && at === undefined ? await oldRevisionReader?.source : undefined
       const usage = await loadSpaceUsage(copy ?? (await openAt(at)), prefix)
       return { ...usage, isFromCopy: copy !== undefined }
     },

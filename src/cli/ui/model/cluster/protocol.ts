@@ -3,12 +3,12 @@ import type { Moment } from '../keys/protocol.js'
 
 export interface ClusterMethods {
   /** Returns the space that each entry of a directory uses. */
-  space: { params: { prefix: string; at: Moment }; result: SpaceUsage }
+  space: { params: { prefix: string; at: Moment; usesCopy?: boolean }; result: SpaceUsage }
   /** Describes a member's database file. The result is undefined if the source is not a cluster. */
   file: { params: object; result: DatabaseFile | undefined }
   /**
-   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` measures the
-   * copy instead of the latest state, and also reports the size of old revisions.
+   * Downloads a copy of a member's database (see `DatabaseCopy`). With `usesCopy`, `space` then
+   * measures the copy instead of the latest state, and also reports the size of old revisions.
    */
   oldRevisions: { params: object; result: { revision: number } }
   /** Deletes that copy, so that `space` measures the latest state again. */

@@ -165,8 +165,6 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   return {
     methods: withFailureHandler(fail, {
       async start({ includeRows = false }) {
-        // A page that has just been loaded gets current sizes, without waiting for a download.
-        cluster.methods.discardCopy({}).catch(() => undefined)
         const info = await start()
         const { prefix, key: near, at } = info
         const params = { prefix, near, after: undefined, at, max: initialRowCount }

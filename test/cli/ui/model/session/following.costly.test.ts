@@ -73,15 +73,15 @@ test('a file that is deleted, as by a rotation, stays readable', async () => {
   expect((await ui.call('value', { key: '/rotated', at: undefined }))?.stored).toBe('old')
 })
 
-test('a reload drops the copy that Space has measured', async () => {
+test('a new page gets current sizes, and leaves another page the copy that it measures', async () => {
   await using disk = await startEmbedded()
   await using ui = await startWebUiServer(['ui'], { ETCDCTL_ENDPOINTS: disk.endpoint })
-  const isFromCopy = async () => (await ui.call('space', { prefix: '', at: undefined })).isFromCopy
+  const isFromCopy = async (usesCopy: boolean) =>
+    (await ui.call('space', { prefix: '', at: undefined, usesCopy })).isFromCopy
   await ui.call('start', {})
   await ui.call('oldRevisions', {})
-  expect(await isFromCopy()).toBe(true)
   await ui.call('start', {})
-  expect(await isFromCopy()).toBe(false)
+  expect([await isFromCopy(false), await isFromCopy(true)]).toEqual([false, true])
 })
 
 test('the decoded form of JSON shows escapes as characters', async () => {

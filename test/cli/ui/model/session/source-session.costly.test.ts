@@ -479,7 +479,8 @@ test('reads the old revisions of a cluster only on request, and names the member
   await run('put', '/app/a', 'x'.repeat(1000))
   await write('/app/a', 'y')
   const past = async () =>
-    (await page.call('space', { prefix: '/app/', at: now })).total.pastBytes ?? 'not known'
+    (await page.call('space', { prefix: '/app/', at: now, usesCopy: true })).total.pastBytes ??
+    'not known'
   expect(await past()).toBe('not known')
   const { copy } = (await page.call('file', {})) ?? {}
   expect(copy).toMatchObject({ memberName: 'default', role: 'leader' })
