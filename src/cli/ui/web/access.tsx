@@ -14,7 +14,7 @@ import type {
   PermissionTable,
   Unknown,
 } from '../model/protocol.js'
-import { ErrorMessage, Icon, ScrollArea } from './components.js'
+import { ErrorMessage, Icon, Meter, Table } from './components.js'
 import { useApp, useOpenKey } from './hooks.js'
 import { useQuery } from './use-query.js'
 
@@ -129,34 +129,24 @@ const accessLabels = { read: 'read', write: <b>write</b>, readwrite: <b>read, wr
 
 /** Renders a table with a row for each user and a column for each range that a role refers to. */
 const UserTable = ({ table: { ranges, users } }: { table: PermissionTable }): JSX.Element => (
-  <ScrollArea label="Permissions of users">
-    <table>
-      <caption class="dim">A cell shows what the user may do with every key of the range.</caption>
-      <thead>
-        <tr>
-          <th>User</th>
-          {ranges.map((range, column) => (
-            <th class="mono" key={column}>
-              {escapeInvisible(range)}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {users.map(({ name, roles, access }) => (
-          <tr key={name}>
-            <td>
-              <b>{escapeInvisible(name)}</b>{' '}
-              <span class="dim">{roles.map(escapeInvisible).join(', ')}</span>
-            </td>
-            {access.map((type, column) => (
-              <td key={column}>{type === null ? '–' : accessLabels[type]}</td>
-            ))}
-          </tr>
+  <Table
+    label="Permissions of users"
+    caption="A cell shows what the user may do with every key of the range."
+    titles={['User', ...ranges]}
+    titleClass={(column) => (column > 0 ? 'mono' : '')}
+  >
+    {users.map(({ name, roles, access }) => (
+      <tr key={name}>
+        <td>
+          <b>{escapeInvisible(name)}</b>{' '}
+          <span class="dim">{roles.map(escapeInvisible).join(', ')}</span>
+        </td>
+        {access.map((type, column) => (
+          <td key={column}>{type === null ? '–' : accessLabels[type]}</td>
         ))}
-      </tbody>
-    </table>
-  </ScrollArea>
+      </tr>
+    ))}
+  </Table>
 )
 
 function Leases({ leases }: { leases: LeaseList | Unknown }): JSX.Element {
@@ -165,22 +155,11 @@ function Leases({ leases }: { leases: LeaseList | Unknown }): JSX.Element {
   return (
     <>
       <Warning text={formatListedCount(leases.listed, leases.count, 'lease')} />
-      <ScrollArea label="Leases">
-        <table>
-          <thead>
-            <tr>
-              <th>Expires in</th>
-              <th>Keys</th>
-              <th>Lease</th>
-            </tr>
-          </thead>
-          <tbody>
-            {leases.listed.map((lease) => (
-              <LeaseRow key={lease.id} lease={lease} />
-            ))}
-          </tbody>
-        </table>
-      </ScrollArea>
+      <Table label="Leases" titles={['Expires in', 'Keys', 'Lease']}>
+        {leases.listed.map((lease) => (
+          <LeaseRow key={lease.id} lease={lease} />
+        ))}
+      </Table>
     </>
   )
 }
@@ -196,12 +175,7 @@ function LeaseRow({
     <tr>
       <td>
         <span class="time">{formatDuration(secondsLeft)}</span>
-        <span class="meter">
-          <i
-            class={percentLeft < 20 ? 'bad' : ''}
-            style={{ width: `${Math.min(100, percentLeft)}%` }}
-          />
-        </span>
+        <Meter percent={percentLeft} isBad={percentLeft < 20} />
       </td>
       <td>
         {keys.map((key) => (

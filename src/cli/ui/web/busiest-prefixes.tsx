@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, formatKeyCount, formatRate, parentDirectory } from '../model/format.js'
 import type { ClusterActivity, PrefixActivity, PrefixOrder } from '../model/protocol.js'
-import { CopyableCommand, ErrorMessage, Icon, renderRemedy, ScrollArea } from './components.js'
+import { CopyableCommand, ErrorMessage, Problem, Table } from './components.js'
 import { useApp } from './hooks.js'
 import { formatRoute } from './route.js'
 
@@ -46,34 +46,20 @@ export function BusiestPrefixes({
       {seconds > 0 && prefixes === undefined && <p class="dim">The writes are unknown.</p>}
       {prefixes?.length === 0 && <p class="dim">No writes were seen.</p>}
       {prefixes !== undefined && prefixes.length > 0 && (
-        <ScrollArea label="Busiest prefixes">
-          <table>
-            <thead>
-              <tr>
-                <th>Prefix</th>
-                {figureTitles.map((title) => (
-                  <th key={title} class="figure">
-                    {title}
-                  </th>
-                ))}
-                <th>Trend</th>
-              </tr>
-            </thead>
-            <tbody>
-              {prefixes.map((row) => (
-                <PrefixRow key={row.prefix ?? ''} row={row} />
-              ))}
-            </tbody>
-          </table>
-        </ScrollArea>
+        <Table
+          label="Busiest prefixes"
+          titles={['Prefix', ...figureTitles, 'Trend']}
+          titleClass={(column) => (column > 0 && column <= figureTitles.length ? 'figure' : '')}
+        >
+          {prefixes.map((row) => (
+            <PrefixRow key={row.prefix ?? ''} row={row} />
+          ))}
+        </Table>
       )}
       {findings.map(({ message, remedy }) => (
-        <div key={message} class="advice">
-          <p>
-            <Icon name="warning" /> {escapeInvisible(message)}
-          </p>
-          {renderRemedy(remedy)}
-        </div>
+        <Problem key={message} remedy={remedy}>
+          {escapeInvisible(message)}
+        </Problem>
       ))}
       <CopyableCommand
         text={`${sessionInfo.command} top${order === 'bytes' ? '' : ` --sort-by ${order}`}`}

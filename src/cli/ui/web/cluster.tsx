@@ -11,13 +11,12 @@ import type {
   ActivitySample,
   ClusterActivity,
   ClusterHealth as ClusterResult,
-  Finding,
   MemberHealth,
   PrefixOrder,
 } from '../model/protocol.js'
 import { BackupSummary } from './backup-status.js'
 import { BusiestPrefixes } from './busiest-prefixes.js'
-import { CopyableCommand, ErrorMessage, Icon, renderRemedy, ScrollArea } from './components.js'
+import { CopyableCommand, ErrorMessage, Icon, Meter, Problem, Table } from './components.js'
 import { memberState } from './health-bar.js'
 import { useApp } from './hooks.js'
 import { type Plot, Plots } from './plots.js'
@@ -72,36 +71,19 @@ export function ClusterView(): JSX.Element {
 const healthFingerprint = ({ state, members }: ClusterResult): string =>
   JSON.stringify([state === 'bad', members.map(({ problem, warnings }) => [!problem, warnings])])
 
-const columnTitles = [
-  'Member',
-  'Address',
-  'Role',
-  'Version',
-  'DB size',
-  'In use',
-  'Quota used',
-  'Raft lag',
-]
+const textTitles = ['Member', 'Address', 'Role', 'Version']
+const figureTitles = ['DB size', 'In use', 'Quota used', 'Raft lag', 'Round trip']
 
 const MemberTable = ({ members }: { members: readonly MemberHealth[] }): JSX.Element => (
-  <ScrollArea label="Members">
-    <table>
-      <thead>
-        <tr>
-          {[...columnTitles, 'Round trip'].map((title, index) => (
-            <th key={title} class={index > 3 ? 'figure' : ''}>
-              {title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {members.map((member) => (
-          <MemberRow key={member.address + member.name} member={member} />
-        ))}
-      </tbody>
-    </table>
-  </ScrollArea>
+  <Table
+    label="Members"
+    titles={[...textTitles, ...figureTitles]}
+    titleClass={(column) => (column < textTitles.length ? '' : 'figure')}
+  >
+    {members.map((member) => (
+      <MemberRow key={member.address + member.name} member={member} />
+    ))}
+  </Table>
 )
 
 function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
@@ -128,12 +110,7 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
               '–'
             ) : (
               <>
-                <span class="meter">
-                  <i
-                    class={quotaPercent > 80 ? 'bad' : ''}
-                    style={{ width: `${Math.min(100, quotaPercent)}%` }}
-                  />
-                </span>
+                <Meter percent={quotaPercent} isBad={quotaPercent > 80} />
                 {quotaPercent.toFixed(quotaPercent < 1 ? 1 : 0)} %
               </>
             )}
@@ -242,8 +219,10 @@ function Findings(): JSX.Element {
           <Icon name="good" /> No problems.
         </p>
       )}
-      {problems.map((finding) => (
-        <ProblemFinding key={finding.step + finding.seen} finding={finding} />
+      {problems.map(({ step, result, seen, remedy }) => (
+        <Problem key={step + seen} result={result} remedy={remedy}>
+          <b>{step}</b>: {escapeInvisible(seen)}
+        </Problem>
       ))}
       {passedChecks.length > 0 && (
         <details>
@@ -260,16 +239,3 @@ function Findings(): JSX.Element {
     </section>
   )
 }
-
-const ProblemFinding = ({
-  finding: { step, result, seen, remedy },
-}: {
-  finding: Finding
-}): JSX.Element => (
-  <div class={`finding ${result}`}>
-    <p>
-      <Icon name="warning" /> <b>{step}</b>: {escapeInvisible(seen)}
-    </p>
-    {renderRemedy(remedy)}
-  </div>
-)

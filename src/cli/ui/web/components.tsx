@@ -1,7 +1,7 @@
 // This module contains the small components that the views of the web UI share, such as icons, copy
 // buttons, breadcrumbs and popovers.
 
-import type { ComponentChildren, JSX } from 'preact'
+import type { ComponentChildren, JSX, RenderableProps } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { escapeInvisible } from '../model/format.js'
@@ -175,31 +175,56 @@ export function Popover({
   )
 }
 
-/**
- * Renders a scrollable container for a wide table. It is focusable, so that the keyboard can scroll
- * it.
- */
+/** Renders a section that scrolls. It is focusable, so that the keyboard can scroll it. */
 export const ScrollArea = ({
   label,
+  className,
   children,
-}: {
-  label: string
-  children: ComponentChildren
-}): JSX.Element => (
+}: RenderableProps<{ label: string; className: string }>): JSX.Element => (
   // biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard.
-  <section class="scroll" aria-label={label} tabIndex={0}>
+  <section class={className} aria-label={label} tabIndex={0}>
     {children}
   </section>
+)
+
+interface TableProps {
+  label: string
+  titles: readonly string[]
+  /** Returns the class of the title of a column. */
+  titleClass?(column: number): string
+  caption?: string
+}
+
+/** Renders a table that may be wider than the window. Its children are the rows. */
+export const Table = (props: RenderableProps<TableProps>): JSX.Element => (
+  <ScrollArea label={props.label} className="scroll">
+    <table>
+      {props.caption && <caption class="dim">{props.caption}</caption>}
+      <thead>
+        <tr>
+          {props.titles.map((title, column) => (
+            <th key={column} class={props.titleClass?.(column)}>
+              {escapeInvisible(title)}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>{props.children}</tbody>
+    </table>
+  </ScrollArea>
+)
+
+export const Meter = ({ percent, isBad }: { percent: number; isBad: boolean }): JSX.Element => (
+  <span class="meter">
+    <i class={isBad ? 'bad' : ''} style={{ width: `${Math.min(100, percent)}%` }} />
+  </span>
 )
 
 /** Renders an error in place of the content that failed to load. */
 export const ErrorMessage = ({
   error,
   children,
-}: {
-  error: Error
-  children?: ComponentChildren
-}): JSX.Element => (
+}: RenderableProps<{ error: Error }>): JSX.Element => (
   <div class="blank" role="alert">
     <h2>Loading failed</h2>
     <p class="wrap">{escapeInvisible(error.message)}</p>
@@ -209,9 +234,20 @@ export const ErrorMessage = ({
 
 export const formatKeyCount = (count: number): string => formatCount(count, 'key')
 
-export const renderRemedy = (remedy: string | undefined): JSX.Element[] | undefined =>
-  remedy?.split('\n').map((line) => (
-    <p key={line} class="dim wrap">
-      {escapeInvisible(line)}
+/** Renders a finding of `doctor` or `top`, followed by its remedy. */
+export const Problem = ({
+  result = 'warning',
+  remedy,
+  children,
+}: RenderableProps<{ result?: string; remedy: string | undefined }>): JSX.Element => (
+  <div class={`finding ${result}`}>
+    <p>
+      <Icon name="warning" /> {children}
     </p>
-  ))
+    {remedy?.split('\n').map((line) => (
+      <p key={line} class="dim wrap">
+        {escapeInvisible(line)}
+      </p>
+    ))}
+  </div>
+)

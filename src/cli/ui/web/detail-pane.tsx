@@ -13,7 +13,7 @@ import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { valueToCopy } from '../model/keys/clipboard.js'
 import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
-import { CopyButton, copyText, ErrorMessage } from './components.js'
+import { CopyButton, copyText, ErrorMessage, ScrollArea } from './components.js'
 import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
 import { Editor } from './editor.js'
@@ -269,8 +269,7 @@ function ValueContent({
           ))}
         </div>
       )}
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
-      <section class="shown" tabIndex={0} aria-label="The value">
+      <ScrollArea label="The value" className="shown">
         {isComparing ? (
           difference !== undefined && <DiffView difference={difference} />
         ) : (
@@ -280,7 +279,7 @@ function ValueContent({
             mayExist={mayExist}
           />
         )}
-      </section>
+      </ScrollArea>
     </>
   )
 }

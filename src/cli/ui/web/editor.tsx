@@ -9,7 +9,7 @@ import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-
 import { describeWriteState } from '../model/editing/write-message.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import type { ChangeIntent, ValueDetails } from '../model/protocol.js'
-import { focusRows, Icon } from './components.js'
+import { focusRows, Icon, ScrollArea } from './components.js'
 import { useApp } from './hooks.js'
 import { PlanActions, PlanItems, RejectionNotice } from './plan.js'
 import { useQuery } from './use-query.js'
@@ -215,11 +215,10 @@ function ConflictNotice({ theirs, onAcceptTheirs, onOverwrite }: ConflictProps):
         </button>
       </p>
       {exists && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus.
-        <section class="theirs" aria-label="Their value" tabIndex={0}>
+        <ScrollArea label="Their value" className="theirs">
           <h2>Their value, revision {theirs.revision}</h2>
           <pre>{escapeInvisible(theirs.stored)}</pre>
-        </section>
+        </ScrollArea>
       )}
     </>
   )

@@ -257,37 +257,24 @@ export class Planner {
   }
 
   async #prepare(intent: ChangeIntent): Promise<PreparedPlan> {
-    const { formatCommand } = this.#deps
     switch (intent.what) {
       case 'put':
         return this.#preparePut(intent)
       case 'delete': {
-        const steps = await this.#deletionSteps({
-          key: argToBytes(intent.key),
-          range_end: Buffer.alloc(0),
-        })
-        if (steps.length === 0) throw new ScreenError('this key has already been deleted')
-        const title = `Delete ${intent.key}`
-        return {
-          title,
-          steps,
-          notes: leasedDeletionsNote(steps),
-          command: formatCommand(commandArgs(['del'], [intent.key])),
-        }
+        const { key } = intent
+        const range = { key: argToBytes(key), range_end: Buffer.alloc(0) }
+        const plan = await this.#prepareDeletion(range, commandArgs(['del'], [key]))
+        if (plan.steps.length === 0) throw new ScreenError('this key has already been deleted')
+        return { ...plan, title: `Delete ${key}` }
       }
       case 'deleteLevel': {
         const { prefix } = intent
         // Delete only the keys inside the directory, never a sibling whose name starts with the
         // same characters.
         const below = childPrefix({ prefix: argToBytes(prefix), separator })
-        const steps = await this.#deletionSteps(prefixRange(below))
-        const title = `Delete everything below ${prefix}`
-        return {
-          title,
-          steps,
-          notes: leasedDeletionsNote(steps),
-          command: formatCommand(commandArgs(['del'], [bytesToArg(below)], ['--prefix'])),
-        }
+        const args = commandArgs(['del'], [bytesToArg(below)], ['--prefix'])
+        const plan = await this.#prepareDeletion(prefixRange(below), args)
+        return { ...plan, title: `Delete everything below ${prefix}` }
       }
       case 'restore':
       case 'undelete':
@@ -319,15 +306,14 @@ export class Planner {
     return revision === 'any' ? { ...plan, notes: [overwriteNote], overwrite: intent } : plan
   }
 
-  async #deletionSteps(range: KeyRange): Promise<PlannedChange[]> {
-    const steps = new StepCollector()
-    for await (const kvs of (await this.#deps.openLatest()).keyValues(range, {
-      detail: 'values',
-    })) {
-      for (const kv of kvs) steps.add(planStep(kv.key, { current: kv, desired: undefined }))
-    }
-    rejectKubernetesObjects(steps.steps)
-    return steps.steps
+  async #prepareDeletion(range: KeyRange, args: readonly string[]) {
+    const collector = new StepCollector()
+    const latest = await this.#deps.openLatest()
+    for await (const kvs of latest.keyValues(range, { detail: 'values' }))
+      for (const kv of kvs) collector.add(planStep(kv.key, { current: kv, desired: undefined }))
+    const { steps } = collector
+    rejectKubernetesObjects(steps)
+    return { steps, notes: leasedDeletionsNote(steps), command: this.#deps.formatCommand(args) }
   }
 
   async #prepareRestore(intent: RestoreIntent): Promise<PreparedPlan> {
