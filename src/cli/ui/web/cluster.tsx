@@ -226,10 +226,12 @@ function Findings(): JSX.Element {
       ))}
       {passedChecks.length > 0 && (
         <details>
-          <summary>{formatCount(passedChecks.length, 'check')} passed</summary>
+          <summary class="dim">{formatCount(passedChecks.length, 'check')} passed</summary>
           <dl>
             {passedChecks.map(({ step, seen }) => [
-              <dt key={`${step}${seen}`}>{step}</dt>,
+              <dt class="dim" key={`${step}${seen}`}>
+                {step}
+              </dt>,
               <dd key={seen}>{escapeInvisible(seen)}</dd>,
             ])}
           </dl>

@@ -167,7 +167,7 @@ function TreeNode({
         // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles keyboard events.
         // biome-ignore lint/a11y/noStaticElementInteractions: its tree item is interactive.
         <span
-          class="turn"
+          class="dim"
           onClick={(event) => {
             event.stopPropagation()
             onToggle(path)
@@ -201,7 +201,7 @@ function useCountBadges(prefixes: string[] = []): (prefix: string) => JSX.Elemen
       return <span class="marks">{changeCounts && <ChangeCountBadges marks={changeCounts} />}</span>
     }
     const count = counts?.result.counts[index]
-    return <span class="count">{count === undefined ? '…' : formatNumber(count)}</span>
+    return <span class="count dim">{count === undefined ? '…' : formatNumber(count)}</span>
   }
 }
 

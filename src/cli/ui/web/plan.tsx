@@ -108,13 +108,13 @@ export function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | n
   return (
     <div class="items">
       {plan.items.map(({ key, mark, summary }, index) => (
-        <div class={`item ${mark}`} key={key}>
-          <i>{changeSymbols[mark]}</i>
+        <div class="item" key={key}>
+          <i class={mark}>{changeSymbols[mark]}</i>
           <span class="key" title={escapeInvisible(key)}>
             <span class="dim">{labels[index]?.[0]}</span>
             {labels[index]?.[1]}
           </span>
-          <span class="words">{escapeInvisible(summary)}</span>
+          <span class="words dim">{escapeInvisible(summary)}</span>
         </div>
       ))}
       {plan.items.length === 1 && <UnifiedDiff lines={toDiffLines(plan.lines)} />}
