@@ -2,9 +2,10 @@
 // user has asked for, also during an outage.
 import fc from 'fast-check'
 import type { Browser, Page, Route as PageRoute } from 'playwright-core'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { formatRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { tsctl } from '../../../support/cli/tools.js'
+import { gate } from '../../../support/grpc/harness.js'
 import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EditedCluster, shortTimeouts, startEditedCluster } from '../edited-cluster.js'
@@ -212,6 +213,39 @@ describeWithBrowser('changing keys in the web UI', () => {
     release()
     await isReported
     expect(await field().isVisible()).toBe(true)
+  })
+
+  test('the unconfirmed outcome of a closed editor does not mark the next preview', async () => {
+    await cluster.put('/k', 'old')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await field().fill('new')
+    const sent = gate<PageRoute>()
+    await page.route('**/ask/write', sent.open, { times: 1 })
+    await button(/^Write 1 key/).click()
+    await button('Cancel').click()
+    await button('Discard').click()
+    const hasFailed = page.getByRole('status').getByText('Writing failed').waitFor()
+    await (await sent.opened).abort()
+    await hasFailed
+    await button('Delete…').click()
+    await button(/^Delete 1 key/).waitFor()
+    expect(await page.locator('.facts').textContent()).toBe('1 to delete. Nothing is written yet.')
+  })
+
+  test("History reloads after the user's own write, without a live update", async () => {
+    await cluster.put('/k', 'old')
+    await page.route('**/stream/live', () => undefined)
+    onTestFinished(() => page.unroute('**/stream/live'))
+    await open({ key: '/k' })
+    const changes = page.getByRole('listbox', { name: 'Changes' })
+    // The timeline causes a reload of its own when it arrives.
+    await page.getByRole('slider').waitFor()
+    await changes.getByText('old', { exact: true }).waitFor()
+    await button('Edit').click()
+    await field().fill('new')
+    await confirm('Write 1 key')
+    await changes.getByText('old → new').waitFor()
   })
 
   test('restores everything deleted since the chosen row', async () => {

@@ -188,6 +188,21 @@ describeWithBrowser('the web UI', () => {
     await Promise.all([isShown, page.keyboard.press('Control+Enter')])
   })
 
+  test('Space keeps its measured copy until the page is reloaded', async () => {
+    await using server = await startEmbedded()
+    const { page } = await openUi([], { ETCDCTL_ENDPOINTS: server.endpoint })
+    const button = (name: string) => page.getByRole('button', { name })
+    const views = page.getByRole('navigation', { name: 'Views' })
+    await views.getByText('Space').click()
+    await button('Measure old revisions').click()
+    await button('Show current sizes').waitFor()
+    for (const name of ['Keys', 'Space']) await views.getByText(name).click()
+    await button('Show current sizes').waitFor()
+    await page.reload()
+    await page.getByText(/as of revision/).waitFor()
+    expect(await button('Show current sizes').count()).toBe(0)
+  })
+
   test('says where to type the password while the command prompts for it', async () => {
     const { env } = await startServer()
     const ui = liveRun(['ui', '--no-open', '--user', 'eva'], env)

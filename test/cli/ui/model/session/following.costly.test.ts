@@ -2,13 +2,16 @@
 // of a cluster together with its backup, and the limit of a search.
 import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { SearchBatch } from '../../../../../src/cli/ui/model/protocol.js'
+import { connect } from '../../../../../src/connection/connect.js'
 import { lockFileName } from '../../../../../src/data/backup/store/file-names.js'
 import { startSyntheticBackup } from '../../../../support/backups/synthetic-backup.js'
+import { liveRun } from '../../../../support/cli/live-run.js'
 import { testDir } from '../../../../support/disks/test-dirs.js'
+import { gate } from '../../../../support/grpc/harness.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
-import { startWebUiServer } from '../../../../support/servers/web-ui-server.js'
+import { createWebUiCaller, startWebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { commandRunner, readStream, writeKeys } from '../../live-fixture.js'
 
 let server: EmbeddedServer
@@ -82,6 +85,38 @@ test('a new page gets current sizes, and leaves another page the copy that it me
   await ui.call('oldRevisions', {})
   await ui.call('start', {})
   expect([await isFromCopy(false), await isFromCopy(true)]).toEqual([false, true])
+})
+
+test('a new page does not wait for the download of a copy', async () => {
+  await using disk = await startEmbedded()
+  const started = gate()
+  const released = gate()
+  const holdSnapshots: typeof connect = async (...args) => {
+    const connection = await connect(...args)
+    const snapshot = connection.snapshot.bind(connection)
+    return Object.assign(connection, {
+      async *snapshot(...options: Parameters<typeof snapshot>) {
+        started.open()
+        await released.opened
+        yield* snapshot(...options)
+      },
+    })
+  }
+  const diskEnv = { ETCDCTL_ENDPOINTS: disk.endpoint }
+  const ui = liveRun(['ui', '--no-open'], diskEnv, { connect: holdSnapshots })
+  onTestFinished(async () => {
+    released.open()
+    ui.interrupt()
+    await ui.code
+  })
+  await ui.waitForOutput(/#token=\S+/)
+  const call = createWebUiCaller(ui.stdout().split('\n')[0] ?? '')
+  const download = call('oldRevisions', {})
+  await started.opened
+  await call('start', {})
+  expect(await call('space', { prefix: '', at: undefined })).toMatchObject({ isFromCopy: false })
+  released.open()
+  await download
 })
 
 test('the decoded form of JSON shows escapes as characters', async () => {
