@@ -276,7 +276,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
       return withMessage(state, 'There is no value to copy')
     const text = valueToCopy(result)
     if (text === undefined)
-      return withMessage(state, 'This value is binary or too large to copy; get prints its bytes')
+      return withMessage(state, 'This value is binary or too large to copy; get --raw prints it')
     return [withMessage(state, 'Copied the value'), { do: 'copy', text }]
   },
   Y: (state) => {

@@ -65,6 +65,6 @@ test('does not copy the dump of a binary value', async () => {
   await cluster.put('k', '\0\x01')
   startBrowse([])
   await screen.waitForScreen(/00000000/)
-  await press('y', /binary or too large to copy/)
+  await press('y', /binary or too large to copy; get --raw/)
   expect(screen.terminal.clipboard).toBe('')
 })
