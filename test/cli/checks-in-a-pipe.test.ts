@@ -16,6 +16,8 @@ test.each([
   ['status --count 3', 7],
   ['member list --expect-count 3', 7],
   ['member list', 0],
+  // Only its reader ends it.
+  ['status --watch', 0],
 ])('%s exits with %i', async (line, code) => {
   expect((await tsctl(line, { stdout: closedPipe() })).code).toBe(code)
 })

@@ -94,7 +94,7 @@ export const statusCommand = defineCommand({
   },
   formats: 'rows',
   rows: ({ count }) => ({ columns: statusColumns, isCheck: count !== undefined }),
-  isCheck: true,
+  isCheck: ({ isWatch }) => !isWatch,
   async run(ctx, { isWatch, waitMs, goal, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
     const { health: surveyed, isCutOff } = await readSurvey(ctx, { timeout, waitMs, goal })
