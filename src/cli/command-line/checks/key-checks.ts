@@ -45,13 +45,17 @@ export const findMisreadKey = (line: DeclaredLine): string | undefined =>
 /** `/app/ prefix` and `/app/a --keys-only false` would select all keys up to that word. */
 function findFlagAsRangeEnd(line: DeclaredLine): string | undefined {
   const index = rangeEndIndex(line)
-  const end = argsBeforeSeparator(line)[index]
+  const args = argsBeforeSeparator(line)
+  const end = args[index]
   // `del` and `watch` already need --range for such a line.
   if (end === undefined || line.flags.some(({ name }) => name === 'range')) return undefined
   const previous = line.typedFlags.findLast((it) => it.positionalsBefore === index)
   const isSwitch = line.flags.some(({ name, isBoolean }) => isBoolean && name === previous?.name)
   const isValue = isSwitch && (end === 'true' || end === 'false')
-  const assigned = line.flags.find(({ name }) => end.startsWith(`${name}=`))
+  // `user=a user=z` is a range of keys.
+  const assigned = line.flags.find(
+    ({ name }) => end.startsWith(`${name}=`) && !args[index - 1]?.startsWith(`${name}=`),
+  )
   if (!isValue && !assigned && end !== 'prefix' && end !== 'from-key') return undefined
   // The value of a flag may be a secret.
   const shown = assigned ? `${assigned.name}=VALUE` : end

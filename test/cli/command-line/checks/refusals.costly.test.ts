@@ -113,6 +113,7 @@ const refusals: Mistake[] = [
   ['put /k -- s3cret --ttl 600', 128, 'before the `--`', 'put /k --ttl 600 -- s3cret'],
   ['get /app/ prefix', 128, 'write --prefix', 'get -- /app/ prefix'],
   ['get /app/a --keys-only false', 128, '--keys-only=false', 'get /app/a false'],
+  ['get /app/ user=s3cret', 128, 'write --user=VALUE', 'get user=a user=z'],
   ['get /app/ from-key', 128, 'write --from-key', 'get /app/ --from-key'],
   ['get /app/a password=s3cret', 128, '--password=VALUE', 'get /app/a other=s3cret'],
   ['get /a /b /c', 128, '1 argument too many', 'get /a /b'],
