@@ -59,7 +59,9 @@ describeWithBrowser('a cluster', () => {
       .locator('.bad')
       .first()
       .waitFor()
-    await page.locator('.finding', { hasText: followers[0]?.name ?? '' }).waitFor()
+    // Only the findings of `doctor` name a step. On a slow machine, `top` reports the member too.
+    const findings = page.locator('.finding:has(b)', { hasText: followers[0]?.name ?? '' })
+    await findings.first().waitFor()
 
     await followers[1]?.kill()
     await page.getByRole('heading', { name: 'no quorum' }).waitFor()
