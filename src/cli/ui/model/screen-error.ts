@@ -15,10 +15,10 @@ export class ScreenError extends OperatingError {
   }
 }
 
-/**
- * The gRPC status codes for invalid credentials and missing permissions: INVALID_ARGUMENT,
- * PERMISSION_DENIED and UNAUTHENTICATED.
- */
+/** Another client has changed the key that an edit is based on. */
+export class ConflictError extends ScreenError {}
+
+/** The gRPC status codes INVALID_ARGUMENT, PERMISSION_DENIED and UNAUTHENTICATED. */
 const rejectionStatuses: ReadonlySet<number> = new Set([3, 7, 16])
 
 const isRejection = (error: unknown): boolean =>

@@ -135,6 +135,8 @@ function handleRestoreViewKey(state: State, keyName: string): Transition | undef
   const scope = ownValue(restoreScopes, keyName)
   if (scope !== undefined && (scope !== 'since' || state.view === 'deleted')) {
     const intent = restoreIntent(state, scope)
+    if (intent === undefined && keyUnderCursor(state) !== undefined)
+      return withMessage(state, 'No key is selected; press Space to select one')
     if (intent === undefined) return withMessage(state, 'There is nothing to restore')
     return ifWritable((current) => [current, { do: 'plan', intent }], 'any')(state)
   }
@@ -434,7 +436,7 @@ function editSelection(state: State): Transition {
   if (!isText) return withMessage(state, 'This value is not text, so it cannot be edited here')
   const draft = state.drafts.get(key)
   // An edit that is resumed after a conflict overwrites, or a busy key could never be written.
-  const base = draft !== undefined && draft.planId === undefined ? 'any' : revision
+  const base = draft?.isConflict ? 'any' : revision
   return [state, { do: 'edit', key, value, draft: draft?.value, revision: base }]
 }
 

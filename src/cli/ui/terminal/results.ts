@@ -137,9 +137,12 @@ function withEntriesBefore(state: State, before: string, { names, hasMore }: Ent
 function withList(state: State, list: EntryList, targetPath = selectedEntry(state)?.path): State {
   const next = { ...state, list }
   if (state.search !== undefined) return next
-  const targetIndex =
-    targetPath === undefined ? -1 : list.names.findIndex(({ path }) => path === targetPath)
-  return withCursor(next, targetIndex >= 0 ? targetIndex : state.cursor.index)
+  const targetIndex = list.names.findIndex(({ path }) => path === targetPath)
+  const moved = withCursor(next, targetIndex >= 0 ? targetIndex : state.cursor.index)
+  const shownPath = selectedEntry(state)?.path
+  // The state of the panes belongs to their key, and not to its position in the list.
+  if (selectedEntry(moved)?.path === shownPath) return { ...next, cursor: moved.cursor }
+  return shownPath === undefined ? moved : { ...moved, focus: 'list', comparedMoment: undefined }
 }
 
 /** Moves the cursor to the entry nearest to `targetIndex`, and scrolls it into view. */

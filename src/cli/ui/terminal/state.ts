@@ -70,8 +70,10 @@ export interface State {
 
 export interface Draft {
   readonly value: string
-  /** The plan that would write the value, or undefined if there is none because of a conflict. */
-  readonly planId: number | undefined
+  /** The plan that would write the value, unless planning has failed. */
+  readonly planId?: number
+  /** Whether planning has failed because another client had changed the key. */
+  readonly isConflict?: boolean
   /** Whether it was typed for a new key, so that `n` resumes it instead of `e`. */
   readonly isNew: boolean
 }

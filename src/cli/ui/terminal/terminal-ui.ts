@@ -6,7 +6,7 @@
 import { errorMessage } from '../../../platform/error-message.js'
 import { isAffected } from '../model/keys/affected.js'
 import type { LiveUpdate, PutIntent, SessionInfo } from '../model/protocol.js'
-import { ScreenError } from '../model/screen-error.js'
+import { ConflictError, ScreenError } from '../model/screen-error.js'
 import type { SessionPool } from '../model/session/session-pool.js'
 import type { SourceSession } from '../model/session/source-session.js'
 import type { Effect } from './actions.js'
@@ -314,7 +314,7 @@ class TerminalUi {
   async #planPut(put: Omit<PutIntent, 'what'>): Promise<Event> {
     const outcome = await this.#session.methods
       .plan({ what: 'put', ...put })
-      .catch((error) => ({ problem: errorMessage(error) }))
+      .catch((it) => ({ problem: errorMessage(it), isConflict: it instanceof ConflictError }))
     return { what: 'edited', key: put.key, value: put.value, isNew: put.revision === 0, outcome }
   }
 

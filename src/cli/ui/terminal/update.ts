@@ -83,7 +83,7 @@ export type Event =
       readonly key: string
       readonly value: string
       readonly isNew: boolean
-      readonly outcome: Plan | { readonly problem: string }
+      readonly outcome: Plan | { readonly problem: string; readonly isConflict: boolean }
     }
   | { readonly what: 'reverted'; readonly key: string }
   | { readonly what: 'resolved'; readonly prompt: MomentPrompt; readonly revision: number }
@@ -192,7 +192,8 @@ function withSearchBatch(
 /** Keeps an edited value as a draft until it is written or the user declines to write it. */
 function withEdit(state: State, event: Event & { what: 'edited' }): Transition {
   const { key, value, isNew, outcome } = event
-  const draft = { value, isNew, planId: 'problem' in outcome ? undefined : outcome.id }
+  const status = 'problem' in outcome ? { isConflict: outcome.isConflict } : { planId: outcome.id }
+  const draft = { value, isNew, ...status }
   const next = { ...state, drafts: new Map(state.drafts).set(key, draft) }
   if (!('problem' in outcome)) return update(next, { what: 'planned', plan: outcome })
   return { ...next, message: `Not written (${resumeHint(draft)}): ${outcome.problem}` }

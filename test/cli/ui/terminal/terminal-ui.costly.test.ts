@@ -1,7 +1,7 @@
 // These tests run the terminal UI (`tsctl browse`) on an in-memory terminal against a running
 // server.
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
@@ -9,6 +9,7 @@ import { tsctl } from '../../../support/cli/tools.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { programCommand } from '../../../support/programs/program.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { realisticValues } from '../../../support/values/realistic-values.js'
@@ -112,6 +113,22 @@ test('edits a value without changing its formatting, and creates a key', async (
   screen.type('y')
   await screen.waitForScreen(/New key \/x: done/)
   expect(await run('get', '/x', '--print-value-only')).toBe('y z\n')
+})
+
+test('an edit that conflicts before its preview overwrites when it is resumed', async () => {
+  await run('put', 'k', 'base')
+  const editor = path.join(folder, 'conflicting-editor')
+  const put = `${programCommand()} put k theirs --endpoints ${server.endpoint}`
+  await writeFile(editor, `#!/bin/sh\necho mine > "$1" && ${put}\n`, { mode: 0o755 })
+  const screen = startBrowse([], defaultSize, { EDITOR: editor })
+  await screen.waitForScreen(/▸ k[\s\S]*text {2}4 B/)
+  screen.type('e')
+  await screen.waitForScreen(/Not written .*another client has changed/)
+  screen.type('e')
+  await screen.waitForScreen(/This overwrites[\s\S]*Write 1 key/)
+  screen.type('y')
+  await screen.waitForScreen(/Change k: done/)
+  expect(await run('get', 'k', '--print-value-only')).toBe('mine\n')
 })
 
 test('keeps an edit that conflicts with another client, and resumes it', async () => {

@@ -308,26 +308,51 @@ test('a later change does not move the cursor among the changed keys', () => {
   expect(intentAfter(events, 'b')).toMatchObject({ key: '/shown' })
 })
 
-test('a later change does not move the selection in the history', () => {
-  const query = { method: 'history', params: { key: '/1000' } }
-  const history = (...revisions: number[]) => {
-    const changes = revisions.map((revision) => ({ revision, from: revision - 1, to: revision }))
-    return { what: 'answered', query, result: { changes } } as Event
-  }
-  const events = [pageEvent(undefined, 1000, false), history(5), press('h'), history(6, 5)]
-  expect(intentAfter(events, 'b')).toMatchObject({ key: '/1000', at: '5' })
+test('without a selection among the deleted keys, b says that no key is selected', () => {
+  const events = [press('x'), deletedEvent(['/shown']), press(' '), press('b')]
+  expect(stateAfter(events).message).toBe('No key is selected; press Space to select one')
 })
 
-test('an edit that is resumed after a conflict overwrites the key', () => {
+function historyEvent(key: string, ...revisions: number[]): Event {
+  const changes = revisions.map((revision) => ({ revision, from: revision - 1, to: revision }))
+  const query = { method: 'history', params: { key } }
+  return { what: 'answered', query, result: { changes } } as Event
+}
+
+function changeEvent(key: string, exists: boolean): Event {
+  const value = exists ? { text: 'v', isDescription: false } : undefined
+  return { what: 'news', liveUpdate: { revision: 9, rows: [{ key, size: 0, revision: 9, value }] } }
+}
+
+const inHistory = [pageEvent(undefined, 1000, false), historyEvent('/1000', 5), press('h')]
+
+test.each([
+  ['a later change', [historyEvent('/1000', 6, 5)]],
+  ['a new sibling', [historyEvent('/1000', 6, 5), changeEvent('/0', true)]],
+])('%s does not move the selection in the history', (_name, events) => {
+  expect(intentAfter([...inHistory, ...events], 'b')).toMatchObject({ key: '/1000', at: '5' })
+})
+
+test('the history of a deleted key does not give way to that of the next key', () => {
+  const events = [...inHistory, historyEvent('/1001', 3), changeEvent('/1000', false)]
+  expect(intentAfter(events, 'b')).toBeUndefined()
+})
+
+test('a resumed edit overwrites the key only after a conflict', () => {
   const key = '/1000'
   const query = { method: 'value', params: { key, at: undefined, isRevealed: false } }
   const result = { key, stored: 'theirs', revision: 7, isText: true }
   const loaded = [pageEvent(undefined, 1000, false), { what: 'answered', query, result } as Event]
-  const outcome = { problem: 'another client has changed this key' }
-  const conflict: Event = { what: 'edited', key, value: 'mine', isNew: false, outcome }
-  const edits = [loaded, [...loaded, conflict]].map((it) => update(stateAfter(it), press('e')))
+  const failed = (isConflict: boolean): Event[] => {
+    const outcome = { problem: 'failed', isConflict }
+    return [...loaded, { what: 'edited', key, value: 'mine', isNew: false, outcome }]
+  }
+  const edits = [loaded, failed(true), failed(false)].map((it) =>
+    update(stateAfter(it), press('e')),
+  )
   expect(edits).toMatchObject([
     [{}, { revision: 7 }],
     [{}, { revision: 'any', draft: 'mine' }],
+    [{}, { revision: 7, draft: 'mine' }],
   ])
 })

@@ -32,7 +32,7 @@ import type {
   RestoreIntent,
   WriteResult,
 } from '../protocol.js'
-import { ScreenError } from '../screen-error.js'
+import { ConflictError, ScreenError } from '../screen-error.js'
 import { copyChange, keyCountNote, StepCollector } from './plan-steps.js'
 import { planRestoreOfDeleted, planRestoreToMoment } from './restore-plans.js'
 import type { UndoableWrite } from './undo-summary.js'
@@ -290,13 +290,9 @@ export class Planner {
     const [kv] = await (await this.#deps.openLatest()).get([key])
     if (kv === undefined && revision !== 0)
       throw new ScreenError('another client has deleted this key since it was loaded')
-    if (revision !== 'any' && (kv?.modRevision ?? 0) !== revision) {
-      throw new ScreenError(
-        revision === 0
-          ? 'this key already exists'
-          : 'another client has changed this key since it was loaded',
-      )
-    }
+    if (kv !== undefined && revision === 0) throw new ScreenError('this key already exists')
+    if (kv !== undefined && revision !== 'any' && kv.modRevision !== revision)
+      throw new ConflictError('another client has changed this key since it was loaded')
     const lease = kv?.lease ?? 0n
     const step = planStep(key, { current: kv, desired: { value: argToBytes(value), lease } })
     rejectKubernetesObjects([step])
