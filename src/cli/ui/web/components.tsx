@@ -3,7 +3,6 @@
 
 import type { ComponentChildren, JSX, RenderableProps } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { formatCount } from '../../../platform/plural.js'
 import { escapeInvisible } from '../model/format.js'
 import { useApp } from './hooks.js'
 
@@ -231,8 +230,6 @@ export const ErrorMessage = ({
     {children}
   </div>
 )
-
-export const formatKeyCount = (count: number): string => formatCount(count, 'key')
 
 /** Renders a finding of `doctor` or `top`, followed by its remedy. */
 export const Problem = ({

@@ -89,7 +89,8 @@ function RestoreBar({ list, choice }: RestoreBarProps): JSX.Element | null {
   const { route, sessionInfo, setIntent } = useApp()
   const { in: prefix } = route
   const { rows, count } = list
-  const chosenRow = rows.find(({ key }) => key === route.key) ?? selectedRows(rows, choice)[0]
+  const [defaultRow = rows[0]] = selectedRows(rows, choice)
+  const chosenRow = rows.find(({ key }) => key === route.key) ?? defaultRow
   if (!hasDeletedKeys(list)) return null
   if (!sessionInfo.canWrite)
     return <p class="notice">{escapeInvisible(describeReadOnlyRestore(sessionInfo, prefix))}</p>

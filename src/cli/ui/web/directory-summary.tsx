@@ -2,11 +2,12 @@
 // current directory (a key prefix) has, and which were changed or deleted most recently.
 
 import type { JSX } from 'preact'
+import { formatCount } from '../../../platform/plural.js'
 import { escapeInvisible } from '../model/format.js'
 import { describeLeasedKeys } from '../model/history/deleted-view.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import type { DeletedRow, Row } from '../model/protocol.js'
-import { formatKeyCount, Icon } from './components.js'
+import { Icon } from './components.js'
 import { useApp } from './hooks.js'
 import { useQuery } from './use-query.js'
 import { useShortKeys } from './use-short-keys.js'
@@ -63,7 +64,7 @@ export function DirectorySummary(): JSX.Element {
         <h1>{escapeInvisible(prefix) || 'All keys'}</h1>
       </header>
       <p class="facts">
-        <span>{formatKeyCount(result.count)}</span>
+        <span>{formatCount(result.count, 'key')}</span>
         {isProtected && (
           <span>
             <Icon name="lock" /> protected from deletion
@@ -88,7 +89,7 @@ export function DirectorySummary(): JSX.Element {
       {sessionInfo.canWrite && !isProtected && prefix.endsWith('/') && result.count > 0 && (
         <p class="actions">
           <button type="button" onClick={() => setIntent({ what: 'deleteLevel', prefix })}>
-            Delete {formatKeyCount(result.count)}…
+            Delete {formatCount(result.count, 'key')}…
           </button>
         </p>
       )}

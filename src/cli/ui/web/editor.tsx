@@ -44,8 +44,8 @@ function useDraft({ value, isDeleted }: EditorProps) {
   const [base, setBase] = useState(latest)
   /** The user's choice to overwrite also covers later changes, but not a deletion. */
   const [overwrites, setOverwrites] = useState(false)
+  if (overwrites && latest.revision === 0) setOverwrites(false)
   const revision = overwrites ? 'any' : base.revision
-  const hasConflict = overwrites ? latest.revision === 0 : latest.revision !== base.revision
   const [intent, setIntent] = useState<ChangeIntent>()
   const isNew = value === undefined
   const stored = useMemo(() => restoreLineEndings(text, original), [text, original])
@@ -83,11 +83,12 @@ function useDraft({ value, isDeleted }: EditorProps) {
       setOverwrites(version.revision > 0)
     },
     planAgain: reload,
+    baseRevision: base.revision,
     isNew,
     isChanged: stored !== base.stored || (isNew && name !== initialName),
     breaksJson: JsonText.parse(base.stored) !== undefined && JsonText.parse(stored) === undefined,
     /** The current value, if another client has changed the key since editing began. */
-    conflictingValue: hasConflict ? latest : undefined,
+    conflictingValue: overwrites || latest.revision === base.revision ? undefined : latest,
     displayedPlan: last?.result,
     plan: isCurrent ? result : undefined,
     refusal: error?.message,
@@ -184,6 +185,7 @@ export function Editor(props: EditorProps): JSX.Element {
         )}
       </div>
       <PlanActions
+        key={draft.baseRevision}
         plan={conflictingValue === undefined ? draft.plan : undefined}
         onCancel={cancel}
         onStale={draft.planAgain}

@@ -3,20 +3,13 @@
 
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { formatNumber } from '../../../platform/plural.js'
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { escapeInvisible, formatTime } from '../model/format.js'
 import { revisionTime } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/keys/listing.js'
 import { callMethod, isRetryable } from './api-client.js'
-import {
-  Breadcrumbs,
-  CopyableCommand,
-  ErrorMessage,
-  focusRows,
-  formatKeyCount,
-  Icon,
-} from './components.js'
+import { Breadcrumbs, CopyableCommand, ErrorMessage, focusRows, Icon } from './components.js'
 import { DeletedKeyList } from './deleted-list.js'
 import { useApp } from './hooks.js'
 import { toggleDeletedList } from './route.js'
@@ -132,13 +125,14 @@ function AllChangesButton(): JSX.Element | null {
 }
 
 const formatRowCount = (listing: Listing): string =>
-  `${formatKeyCount(rowCount(listing))}${listing.hasMore ? ' loaded; scroll for more' : ''}`
+  `${formatCount(rowCount(listing), 'key')}${listing.hasMore ? ' loaded; scroll for more' : ''}`
 
 const formatSearchProgress = (
   count: number,
   { scannedCount, isDone }: NonNullable<RowListState['search']>,
 ): string =>
-  `${formatKeyCount(count)} found, ${formatNumber(scannedCount)} searched${isDone ? '' : ' so far'}`
+  `${formatCount(count, 'key')} found, ${formatNumber(scannedCount)} searched` +
+  (isDone ? '' : ' so far')
 
 /**
  * Renders the bar that summarizes how the directory has changed since the revision or time `at`.

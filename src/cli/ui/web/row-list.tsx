@@ -319,14 +319,15 @@ function ValuePreview({
   )
 }
 
+/** Keeps every offset, by leaving out the letters that fold to several, such as `ß`. */
+const foldInPlace = (text: string): string =>
+  text.replace(/./gsu, (it) => (foldCase(it).length === it.length ? foldCase(it) : it))
+
 /** Highlights the first occurrence of the search text `find`. */
 function highlightMatch(text: string, find: string | undefined): JSX.Element | string {
-  if (!find) return text
-  const folded = foldCase(text)
-  const matchStart = folded.indexOf(foldCase(find))
-  // The offsets do not apply to `text` if folding has changed its length, as `ß` does.
-  if (matchStart < 0 || folded.length !== text.length) return text
-  const matchEnd = matchStart + foldCase(find).length
+  const matchStart = find ? foldInPlace(text).indexOf(foldInPlace(find)) : -1
+  if (find === undefined || matchStart < 0) return text
+  const matchEnd = matchStart + find.length
   // Shorten the text before a distant match, which would otherwise be out of view.
   const leadingText =
     matchStart > 24 ? `…${text.slice(matchStart - 16, matchStart)}` : text.slice(0, matchStart)

@@ -3,14 +3,14 @@
 
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { formatNumber } from '../../../platform/plural.js'
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/tables/fitting.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { divideDatabaseFile, type FilePart, formatUsage } from '../model/cluster/space-summary.js'
 import { escapeInvisible } from '../model/format.js'
 import type { DatabaseCopy, SpaceUsage as SpaceResult, Usage } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
-import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
+import { Breadcrumbs, ErrorMessage } from './components.js'
 import { useApp, useOpenKey, useSize } from './hooks.js'
 import { layOutTreemap, type Rectangle } from './treemap.js'
 import { useQuery } from './use-query.js'
@@ -252,7 +252,7 @@ function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.
         </button>
       ))}
       {rest.keyCount > 0 && (
-        <p class="dim">and {formatKeyCount(rest.keyCount)} in smaller entries</p>
+        <p class="dim">and {formatCount(rest.keyCount, 'key')} in smaller entries</p>
       )}
     </div>
   )

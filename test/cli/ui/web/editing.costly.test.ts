@@ -102,6 +102,43 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/k': 'mine' })
   })
 
+  test('Overwrite does not cover a key that was deleted and created again', async () => {
+    await cluster.put('/k', 'old')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await field().fill('mine')
+    await cluster.put('/k', 'first')
+    await button('Overwrite').click()
+    await cluster.delete('/k')
+    await button('Recreate').waitFor()
+    await cluster.put('/k', 'new owner')
+    await button('Overwrite').waitFor()
+    expect(await button(/^Write 1 key/).count()).toBe(0)
+  })
+
+  test('the failure of an overwrite does not stay above the preview of Recreate', async () => {
+    await cluster.put('/k', 'old')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await field().fill('mine')
+    await cluster.put('/k', 'first')
+    await button('Overwrite').click()
+    const deleteFirst = (route: PageRoute) => cluster.delete('/k').then(() => route.continue())
+    await page.route('**/ask/write', deleteFirst, { times: 1 })
+    const hasFailed = page.getByText('Writing failed').waitFor()
+    await button(/^Write 1 key/).click()
+    await hasFailed
+    await button('Recreate').click()
+    await button(/^Write 1 key/).waitFor()
+    expect(await page.locator('.doing').textContent()).not.toContain('Writing failed')
+  })
+
+  test('a search highlights its match, also after a letter that folds to two', async () => {
+    await cluster.put('/k', 'Große Straße')
+    await open({ find: 'stra' })
+    expect(await page.locator('.row mark').textContent()).toBe('Stra')
+  })
+
   test('a restore includes added and leased keys only if their boxes are checked', async () => {
     const lease = await cluster.grantLease()
     await cluster.put('/app/a', 'old')
