@@ -15,10 +15,10 @@ import { errorFromReset, errorFromTrailers, nonGrpcResponseError } from './respo
 import type { PendingCall } from './silence-monitor.js'
 
 /**
- * The server also cancels a call at its deadline, and the caller should get DeadlineExceeded
- * whichever side is first. A cancellation by the server therefore counts as an expired deadline if
- * it comes at most this long before the deadline. For a short call, the tolerance is at most half
- * of `deadlineMs`.
+ * The server also cancels a call at its deadline, with a reset or with the status Canceled, and the
+ * caller should get DeadlineExceeded whichever side is first. A cancellation by the server
+ * therefore counts as an expired deadline if it comes at most this long before the deadline. For a
+ * short call, the tolerance is at most half of `deadlineMs`.
  */
 const deadlineToleranceMs = 1000
 
@@ -325,7 +325,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     if (error === undefined && this.#reader?.isAtMessageBoundary === false) {
       error = new RpcError(Status.internal, 'unexpected EOF', { origin: 'stream' })
     }
-    this.#finish(error, false)
+    if (error?.code === Status.canceled && this.#isNearDeadline()) this.#expire()
+    else this.#finish(error, false)
   }
 
   onDrain(): void {

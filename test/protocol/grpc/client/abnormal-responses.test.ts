@@ -134,6 +134,21 @@ test.each([
   },
 )
 
+test.each([
+  [4999, 4],
+  [100, 1],
+])('the status Canceled after %i of 5000 ms is reported as %i', async (passedMs, code) => {
+  const arrived = gate<ServerHttp2Stream>()
+  const { address } = await bareServer(arrived.open)
+  const clock = createManualClock()
+  const call = failure(open(address, { clock }).unary('/t.S/M', hello, { deadlineMs: 5000 }))
+  const stream = await arrived.opened
+  clock.advance(passedMs)
+  const status = { 'grpc-status': '1', 'grpc-message': 'context canceled' }
+  stream.respond({ 'content-type': 'application/grpc', ...status }, { endStream: true })
+  expect(await call).toMatchObject({ code })
+})
+
 describe('calls that the server did not process', () => {
   test('a refused unary call is retried transparently', async () => {
     const { address } = await bareServer((stream, index) => {
