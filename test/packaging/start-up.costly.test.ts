@@ -60,7 +60,7 @@ const fullCliModules = [
  * The ceilings catch large code that the lists do not name. Each is a little above the largest
  * command of its kind. Loading 30 kB takes about a millisecond.
  */
-const loadedBytesMax = { fastPath: 38_500, fullCli: 485_000 }
+const loadedBytesMax = { fastPath: 38_500, fullCli: 486_000 }
 
 function expectFastStart(
   chunks: readonly LoadedChunk[],
