@@ -62,20 +62,17 @@ export async function parseDocument(
 ): Promise<DocumentNode> {
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
-  if (jsonResult !== undefined && format !== 'yaml') {
-    await parseYamlText(text).catch((error: unknown) => {
-      throw error instanceof WrittenProblem ? jsonResult : error
-    })
-    const advice = 'if the file is not meant as JSON, name it *.yaml'
-    throw new WrittenProblem(jsonResult.line, `${jsonResult.message}; ${advice}`)
-  }
-  try {
-    return await parseYamlText(text, onMistake)
-  } catch (error) {
-    // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
-    // author.
-    throw error instanceof WrittenProblem ? (jsonResult ?? error) : error
-  }
+  const isBrokenJson = jsonResult !== undefined && format !== 'yaml'
+  const document = await parseYamlText(text, isBrokenJson ? undefined : onMistake).catch(
+    (error: unknown) => {
+      // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
+      // author.
+      throw error instanceof WrittenProblem ? (jsonResult ?? error) : error
+    },
+  )
+  if (!isBrokenJson) return document
+  const advice = 'if the file is not meant as JSON, name it *.yaml'
+  throw new WrittenProblem(jsonResult.line, `${jsonResult.message}; ${advice}`)
 }
 
 /** Parses `text` as YAML, whose parser is loaded lazily. */

@@ -164,3 +164,11 @@ users:
     expect(changes.at(-1)).toEqual({ kind: 'enable' })
   }
 })
+
+test('JSON that is valid only as YAML needs the name of a YAML file', async () => {
+  const read = (text: string, name: string) => parseAccessFile(Buffer.from(text), name)
+  const text = '{"enabled": true, roles: {}}'
+  await expect(read(text, 'access.json')).rejects.toThrow('name it *.yaml')
+  await expect(read(text, 'access.yaml')).resolves.toMatchObject({ enabled: { value: true } })
+  await expect(read('{"enabled": true', 'access.json')).rejects.toThrow(/^(?!.*\.yaml).*line 1/)
+})
