@@ -21,8 +21,7 @@ export const exitCodeDescriptions: Readonly<
       'a timeout, a rejected request, an unknown flag, and a value that a flag cannot parse.',
   },
   2: {
-    meaning:
-      'The login failed. A few commands use this code for ' + '[other failures](#code-2) too.',
+    meaning: 'The login failed. A few commands use this code for [other failures](#code-2) too.',
     cases: [
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
@@ -58,7 +57,7 @@ export const exitCodeDescriptions: Readonly<
   },
   6: { meaning: 'Standard output could not be written, for example because the disk is full.' },
   7: {
-    meaning: 'The [result is negative](#code-7), for example because a ' + 'condition was false.',
+    meaning: 'The [result is negative](#code-7), for example because a condition was false.',
     cases: [
       'The condition of a write was false, as with `put --if-absent`, or with a `txn --if` that ' +
         'has no `--else`.',
