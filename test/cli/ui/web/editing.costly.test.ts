@@ -85,13 +85,17 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/k': '{\n  "a": 1\n}' })
   })
 
-  test('Overwrite also covers the changes that follow it', async () => {
+  async function chooseOverwrite(): Promise<void> {
     await cluster.put('/k', 'old')
     await open({ key: '/k' })
     await button('Edit').click()
     await field().fill('mine')
     await cluster.put('/k', 'first')
     await button('Overwrite').click()
+  }
+
+  test('Overwrite also covers the changes that follow it', async () => {
+    await chooseOverwrite()
     await cluster.put('/k', 'second')
     await page.getByText('second → mine').waitFor()
     expect(await button('Overwrite').count()).toBe(0)
@@ -103,12 +107,7 @@ describeWithBrowser('changing keys in the web UI', () => {
   })
 
   test('Overwrite does not cover a key that was deleted and created again', async () => {
-    await cluster.put('/k', 'old')
-    await open({ key: '/k' })
-    await button('Edit').click()
-    await field().fill('mine')
-    await cluster.put('/k', 'first')
-    await button('Overwrite').click()
+    await chooseOverwrite()
     await cluster.delete('/k')
     await button('Recreate').waitFor()
     await cluster.put('/k', 'new owner')
@@ -117,12 +116,7 @@ describeWithBrowser('changing keys in the web UI', () => {
   })
 
   test('the failure of an overwrite does not stay above the preview of Recreate', async () => {
-    await cluster.put('/k', 'old')
-    await open({ key: '/k' })
-    await button('Edit').click()
-    await field().fill('mine')
-    await cluster.put('/k', 'first')
-    await button('Overwrite').click()
+    await chooseOverwrite()
     const deleteFirst = (route: PageRoute) => cluster.delete('/k').then(() => route.continue())
     await page.route('**/ask/write', deleteFirst, { times: 1 })
     const hasFailed = page.getByText('Writing failed').waitFor()
