@@ -177,7 +177,7 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | un
     const startRevision = watch.checkpoint
       ? watch.checkpoint.revision + 1n
       : BigInt(options.createRequest.start_revision ?? 0)
-    timeout.recordArrival(update)
+    timeout.recordArrival(update, startRevision)
     if (update.kind === 'lost') return update
     const deletions = watch.fallback?.deletions
     const previous = takeFallback(watch)

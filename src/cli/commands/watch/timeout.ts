@@ -3,6 +3,7 @@
 //
 // 1. A linearizable read shows that the cluster is available, and returns its revision.
 // 2. After a recent outage, the watch continues until it has handled all events up to there.
+//    Otherwise, a watch that has just started at a compacted revision waits for its cancellation.
 //
 // Both steps together may take --command-timeout.
 
@@ -43,6 +44,8 @@ export class WatchTimeout implements Disposable {
   #isInterrupted = false
   /** The time at which the last outage has ended. */
   #recoveredAtMs = Number.NEGATIVE_INFINITY
+  /** The start revision and the time of the watch's creation, until another update arrives. */
+  #creation: { revision: bigint; atMs: number } | undefined
   /** All events up to it were handled. It is undefined during a listing and an interruption. */
   #revision: bigint | undefined
   /** The cluster's revision when the time had ended. */
@@ -97,10 +100,16 @@ export class WatchTimeout implements Disposable {
 
   readonly onResume = (revision: bigint): void => this.#advance(revision)
 
-  /** Call it before an update is handled, which may take long. */
-  recordArrival(update: RangeUpdate<unknown>): void {
+  /**
+   * Call it before an update is handled, which may take long. `startRevision` is that of the watch,
+   * or 0 for now.
+   */
+  recordArrival(update: RangeUpdate<unknown>, startRevision: bigint): void {
     const { kind } = update
-    if (kind === 'response') this.#memberId = update.response.header?.member_id ?? this.#memberId
+    const { created, header } = kind === 'response' ? update.response : {}
+    this.#memberId = header?.member_id ?? this.#memberId
+    const isPast = created && startRevision > 0n && startRevision < BigInt(header?.revision ?? 0)
+    this.#creation = isPast ? { revision: startRevision, atMs: this.#ctx.clock.now() } : undefined
     const isLate = this.#ctx.clock.now() - this.#startMs > slowResponseMs
     if (!this.#hasResponse) this.#isInterrupted ||= isLate || this.#state !== 'running'
     this.#isInterrupted ||= kind === 'lost'
@@ -108,7 +117,7 @@ export class WatchTimeout implements Disposable {
     this.#advance(kind === 'response' ? this.#revision : undefined)
   }
 
-  /** Call it after an update was handled. `startRevision` is that of the watch, or 0 for now. */
+  /** Call it after an update was handled. */
   recordHandled(update: RangeUpdate<unknown>, startRevision: bigint): void {
     if (update.kind === 'listed') this.#advance(update.checkpoint.revision)
     if (update.kind !== 'response') return
@@ -150,7 +159,10 @@ export class WatchTimeout implements Disposable {
       this.#isInterrupted ||
       startMs - this.#recoveredAtMs < globals.commandTimeoutMs ||
       clock.now() - startMs > slowResponseMs
-    if (!hadOutage) return true
+    if (!hadOutage) {
+      if (await this.#hasJustStartedAtCompacted()) await this.#waitForCancellation(this.signal)
+      return true
+    }
     // A user who may not read the keys gets the server's error from the watch.
     const span = { to: this.#endRevision, call: { signal: this.signal } }
     const last = await this.#findLastEvent(await this.#waitForRevision(0n), span)
@@ -158,13 +170,26 @@ export class WatchTimeout implements Disposable {
     return revision !== undefined
   }
 
+  /** etcd creates a watch at a compacted revision, and cancels it only about 100 ms later. */
+  async #hasJustStartedAtCompacted(): Promise<boolean> {
+    const creation = this.#creation
+    if (!creation || this.#ctx.clock.now() - creation.atMs > slowResponseMs) return false
+    return (await this.#readRevision(creation.revision)).revision === undefined
+  }
+
+  /** The wait is limited, because a watch that caught up before the compaction is not canceled. */
+  #waitForCancellation(signal: AbortSignal | undefined): Promise<void> {
+    const ms = Math.min(slowResponseMs, this.#ctx.globals.commandTimeoutMs / 4)
+    return pause(this.#ctx, ms, { signal })
+  }
+
   /** Returns the cluster's revision and who has sent it, or neither if the read is rejected. */
-  async #readRevision(): Promise<{ revision?: bigint; memberId?: string | undefined }> {
+  async #readRevision(at = 0n): Promise<{ revision?: bigint; memberId?: string | undefined }> {
+    const request = { key: this.#request.key, count_only: true, revision: String(at) }
     const call = { signal: this.signal }
     for (;;) {
       try {
-        const read = this.#connection.kv.range({ key: this.#request.key, count_only: true }, call)
-        const response = await unlessRejected(read)
+        const response = await unlessRejected(this.#connection.kv.range(request, call))
         if (response === undefined) return {}
         const { revision = 0, member_id: memberId } = response.header ?? {}
         return { revision: BigInt(revision), memberId }
@@ -193,8 +218,9 @@ export class WatchTimeout implements Disposable {
       }
       return last
     } catch (error) {
-      // If the watch needs the compacted revisions, the server has canceled it by now.
       if (!(error instanceof CompactedError)) throw error
+      // If the watch needs the compacted revisions, the server has canceled it, in another stream.
+      await this.#waitForCancellation(call.signal)
       return this.#findLastEvent(
         last,
         { to, call },

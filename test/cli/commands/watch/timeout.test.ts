@@ -12,8 +12,16 @@ import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-e
 
 const limitMs = 600_000
 
-/** Starts a command behind a proxy, and returns once the server has accepted its watch. */
-async function start(server: { endpoint: string }, line: string, overrides = {}) {
+/**
+ * Starts a command behind a proxy, and returns once the server has accepted its watch. The later
+ * responses of the watch wait for `released`.
+ */
+async function start(
+  server: { endpoint: string },
+  line: string,
+  overrides = {},
+  released = Promise.resolve(),
+) {
   const port = Number(server.endpoint.split(':').at(-1))
   const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
   onTestFinished(() => proxy[Symbol.asyncDispose]())
@@ -28,13 +36,15 @@ async function start(server: { endpoint: string }, line: string, overrides = {})
       for await (const response of watch(...params)) {
         yield response
         onCreated()
+        await released
       }
     }
     const replaced = Object.getOwnPropertyDescriptors({ watch: observe, ...overrides })
     return Object.defineProperties(connection, replaced)
   }
   const clock = new AdvancingClock(systemClock)
-  const limits = [`--timeout=${limitMs}ms`, `--command-timeout=${limitMs}ms`]
+  const timeout = line.includes('--timeout') ? [] : [`--timeout=${limitMs}ms`]
+  const limits = [...timeout, `--command-timeout=${limitMs}ms`]
   const args = [`--endpoints=127.0.0.1:${proxy.port}`, ...line.split(' '), ...limits]
   const command = liveRun(args, {}, { clock, connect: connectAndObserve })
   await created
@@ -109,6 +119,46 @@ test.each([
     expect(await command.code).toBe(code)
   },
 )
+
+test.each([
+  ['watch idle --rev=4', 'no', 0],
+  ['watch k --rev=2', 'no', 5],
+  ['watch k --rev=2', 'an', 5],
+])('a new `%s` after %s outage and a compaction exits with %i', async (line, outage, code) => {
+  await using server = await startBundled()
+  await using direct = await connected(server.endpoint)
+  const tsctl = createTsctl({ server })
+  for (const write of ['put k 1', 'put k 2', 'put k 3', 'compaction 4']) await tsctl(write)
+  let release = (): void => {}
+  const released = new Promise<void>((resolve) => {
+    release = resolve
+  })
+  // The timeout learns of the compaction before the watch does.
+  const overrides = {
+    kv: {
+      async range(request, call) {
+        try {
+          const response = await direct.kv.range(request, call)
+          if (outage === 'no') return response
+          return { ...response, header: { ...response.header, member_id: '1' } }
+        } finally {
+          if (Number(request.revision) > 0) setImmediate(release)
+        }
+      },
+    },
+    async *pastEvents(...args) {
+      try {
+        yield* direct.pastEvents(...args)
+      } finally {
+        setImmediate(release)
+      }
+    },
+  }
+  if (code === 0) release()
+  const { command, expire } = await start(server, `${line} --timeout=500ms`, overrides, released)
+  expire(500)
+  expect(await command.code).toBe(code)
+})
 
 const afterOutage: [string, number, string][] = [
   ['watch k', 0, 'PUT\nk\n1\nDELETE\nk\n\n'],
