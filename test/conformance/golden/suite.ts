@@ -42,6 +42,13 @@ const slow = ['member', 'auth', 'endpoint', 'lock_elect', 'misc', 'watch']
 
 const fast = groups.filter((name) => !slow.includes(name))
 
+/**
+ * In this group, etcdctl needs responses within two seconds. The bundled servers run in this
+ * process, which is blocked whenever another group starts an etcdctl.
+ */
+const runsAlone = (group: string, pair: ClientServerPair): boolean =>
+  group === 'member' && pair === 'etcdctl with bundled'
+
 /** With the single executable every command is a process, so only the fast groups run. */
 export const allGroups = binary === undefined ? [...slow, ...fast] : fast
 
@@ -62,13 +69,15 @@ export function describeGolden(
     let workersDone: Promise<unknown>
     beforeAll(async () => {
       // Commands refer to files in this directory. Only one group creates any.
-      const queue = groupRuns.filter(({ scenes }) => !requirementsOf(scenes, client).skip)
-      const workers = Array.from({ length: groupsAtOnceMax }, async () => {
-        for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
+      const runnable = groupRuns.filter(({ scenes }) => !requirementsOf(scenes, client).skip)
+      const runAll = async (queue: Group[]): Promise<void> => {
+        for (let group = queue.shift(); group !== undefined; group = queue.shift())
           await runGroup(group, { client, server, cwd })
-        }
-      })
-      workersDone = Promise.all(workers)
+      }
+      const queue = runnable.filter(({ name }) => !runsAlone(name, pair))
+      workersDone = runAll(runnable.filter(({ name }) => runsAlone(name, pair))).then(() =>
+        Promise.all(Array.from({ length: groupsAtOnceMax }, () => runAll(queue))),
+      )
     })
     afterAll(() => workersDone)
 
