@@ -31,6 +31,8 @@ export interface SlowCommand {
    * its link listens at those URLs.
    */
   readonly runsAlone?: true
+  /** Set if the command must renew a lease in time. With `nice`, it can wait seconds for a core. */
+  readonly keepsPriority?: true
 }
 
 /** The keys under /large/ have 6 MB, which 1 MB/s cannot carry within the default timeout. */
@@ -63,7 +65,9 @@ const job = ['sh', '-c', 'sleep 12; echo finished']
 
 /** The longest commands come first, because the commands start in this order. */
 export const slowCommands: readonly SlowCommand[] = [
-  command('lock with a job', /finished/, ({ key }) => ['lock', key, '--ttl=10', '--', ...job]),
+  command('lock with a job', /finished/, ({ key }) => ['lock', key, '--ttl=10', '--', ...job], {
+    keepsPriority: true,
+  }),
   command('put --ttl', /OK/, ({ key }) => `put ${key} new --ttl=10m`, {
     etcdctlArgs: () => 'lease grant 600',
   }),

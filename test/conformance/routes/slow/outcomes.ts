@@ -81,6 +81,8 @@ async function prepareRuns(
     // etcdctl takes a snapshot from exactly one endpoint.
     if (command.name === 'snapshot save') relays.length = 1
     const execute = prepareProcess([
+      // At their usual priority, all commands together would stall the links.
+      ...(command.keepsPriority ? [] : ['nice']),
       ...(tool === 'tsctl' ? programArgv() : ['etcdctl']),
       `--endpoints=${relays.map(({ port }) => `127.0.0.1:${port}`)}`,
       '--dial-timeout=30s',
@@ -125,12 +127,12 @@ const killAfterMs = 90_000
 
 /**
  * Returns a function that runs the command, whose shell already waits for a line of input. Starting
- * a process blocks this one, and so would stall the links, as would commands without `nice`.
- * tsctl runs as a process, because only that uses its fast path.
+ * a process blocks this one, and so would stall the links. tsctl runs as a process, because only
+ * that uses its fast path.
  */
 function prepareProcess(argv: readonly string[]) {
   const env = { PATH: process.env.PATH }
-  const child = spawn('sh', ['-c', 'read -r _ && exec nice "$@"', 'sh', ...argv], { env })
+  const child = spawn('sh', ['-c', 'read -r _ && exec "$@"', 'sh', ...argv], { env })
   const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
   return async (stdin: string) => {
     child.stdin.on('error', () => {}).end(`\n${stdin}`)
