@@ -160,7 +160,8 @@ export class WatchTimeout implements Disposable {
       startMs - this.#recoveredAtMs < globals.commandTimeoutMs ||
       clock.now() - startMs > slowResponseMs
     if (!hadOutage) {
-      if (await this.#hasJustStartedAtCompacted()) await this.#waitForCancellation(this.signal)
+      if (await this.#hasJustStartedAtCompacted(startMs))
+        await this.#waitForCancellation(this.signal)
       return true
     }
     // A user who may not read the keys gets the server's error from the watch.
@@ -171,9 +172,9 @@ export class WatchTimeout implements Disposable {
   }
 
   /** etcd creates a watch at a compacted revision, and cancels it only about 100 ms later. */
-  async #hasJustStartedAtCompacted(): Promise<boolean> {
+  async #hasJustStartedAtCompacted(expiredAtMs: number): Promise<boolean> {
     const creation = this.#creation
-    if (!creation || this.#ctx.clock.now() - creation.atMs > slowResponseMs) return false
+    if (!creation || expiredAtMs - creation.atMs > slowResponseMs) return false
     return (await this.#readRevision(creation.revision)).revision === undefined
   }
 
