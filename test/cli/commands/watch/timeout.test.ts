@@ -14,7 +14,7 @@ const limitMs = 600_000
 
 /**
  * Starts a command behind a proxy, and returns once the server has accepted its watch. The later
- * responses of the watch wait for `released`.
+ * responses of the watch wait for `released`, or for the end of the watch.
  */
 async function start(
   server: { endpoint: string },
@@ -33,10 +33,11 @@ async function start(
     const connection = await connect(...args)
     const { watch } = connection
     async function* observe(...params: Parameters<typeof watch>) {
+      const ended = new Promise((resolve) => params[1]?.signal?.addEventListener('abort', resolve))
       for await (const response of watch(...params)) {
         yield response
         onCreated()
-        await released
+        await Promise.race([released, ended])
       }
     }
     const replaced = Object.getOwnPropertyDescriptors({ watch: observe, ...overrides })
@@ -121,10 +122,11 @@ test.each([
 )
 
 test.each([
-  ['watch idle --rev=4', 'no', 0],
-  ['watch k --rev=2', 'no', 5],
-  ['watch k --rev=2', 'an', 5],
-])('a new `%s` after %s outage and a compaction exits with %i', async (line, outage, code) => {
+  ['watch idle --rev=4', 'no delay', 0],
+  ['watch k --rev=2', 'no delay', 5],
+  ['watch k --rev=2', 'a slow read', 5],
+  ['watch k --rev=2', 'an outage', 5],
+])('a new `%s` after a compaction and %s exits with %i', async (line, delay, code) => {
   await using server = await startBundled()
   await using direct = await connected(server.endpoint)
   const tsctl = createTsctl({ server })
@@ -139,7 +141,9 @@ test.each([
       async range(request, call) {
         try {
           const response = await direct.kv.range(request, call)
-          if (outage === 'no') return response
+          // With the timeout, the watch is then older than a second.
+          if (delay === 'a slow read' && Number(request.revision) === 0) expire(600)
+          if (delay !== 'an outage') return response
           return { ...response, header: { ...response.header, member_id: '1' } }
         } finally {
           if (Number(request.revision) > 0) setImmediate(release)
