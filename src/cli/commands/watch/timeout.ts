@@ -3,9 +3,9 @@
 //
 // 1. A linearizable read shows that the cluster is available, and returns its revision.
 // 2. After a recent outage, the watch continues until it has handled all events up to there.
-//    Otherwise, a watch that has just started at a compacted revision waits for its cancellation.
 //
-// Both steps together may take --command-timeout.
+// Both steps together may take --command-timeout. In addition, a watch that is behind gets a short
+// grace period, because etcd sends past events, or reports their compaction, only every 100 ms.
 
 import { waitForLogin } from '../../../connection/auth/login.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
@@ -25,6 +25,20 @@ import { type CommandContext, CommandError } from '../../command.js'
 const slowResponseMs = 1000
 
 const retryDelayMs = 100
+
+/** etcd has sent the first past events of a new watch by this time, if there are any. */
+const firstEventsMs = 300
+
+/** A watch that has caught up before a compaction is not canceled, so the wait needs a limit. */
+const cancellationMs = 1000
+
+/** What the watch must still do when its time has ended. */
+interface CatchUp {
+  /** The watch fails unless it is running and handles this revision within --command-timeout. */
+  readonly requiredRevision?: bigint
+  /** The watch continues for `ms`, or until it has handled `revision`. */
+  readonly grace?: { readonly revision: bigint; readonly ms: number }
+}
 
 type TimeoutContext = Pick<CommandContext, 'clock' | 'globals' | 'signal'>
 
@@ -52,7 +66,7 @@ export class WatchTimeout implements Disposable {
   #endRevision = 0n
   /** The member that has sent the watch's last response. */
   #memberId: string | undefined
-  #onProgress: (() => void) | undefined
+  readonly #progressCallbacks: (() => void)[] = []
 
   constructor(ctx: TimeoutContext, connection: Connection, request: WatchCreate) {
     this.#ctx = ctx
@@ -90,7 +104,8 @@ export class WatchTimeout implements Disposable {
   /** Once the time has ended: returns whether a watched event lies between `revision` and then. */
   async hasEventAfter(revision: bigint): Promise<boolean> {
     const call = { deadlineMs: this.#ctx.globals.commandTimeoutMs, signal: this.#ctx.signal }
-    return (await this.#findLastEvent(revision, { to: this.#endRevision, call })) > revision
+    const { last } = await this.#findLastEvent(revision, call)
+    return last > revision
   }
 
   readonly onInterrupt = (): void => {
@@ -108,7 +123,7 @@ export class WatchTimeout implements Disposable {
     const { kind } = update
     const { created, header } = kind === 'response' ? update.response : {}
     this.#memberId = header?.member_id ?? this.#memberId
-    const isPast = created && startRevision > 0n && startRevision < BigInt(header?.revision ?? 0)
+    const isPast = created && startRevision > 0n && startRevision <= BigInt(header?.revision ?? 0)
     this.#creation = isPast ? { revision: startRevision, atMs: this.#ctx.clock.now() } : undefined
     const isLate = this.#ctx.clock.now() - this.#startMs > slowResponseMs
     if (!this.#hasResponse) this.#isInterrupted ||= isLate || this.#state !== 'running'
@@ -132,14 +147,12 @@ export class WatchTimeout implements Disposable {
     if (this.#isInterrupted) this.#recoveredAtMs = this.#ctx.clock.now()
     this.#isInterrupted = false
     this.#revision = revision
-    this.#onProgress?.()
+    for (const callback of this.#progressCallbacks.splice(0)) callback()
   }
 
   async #expire(): Promise<void> {
-    const { clock, globals } = this.#ctx
     this.#state = 'confirming'
-    const limit = { clock, ms: globals.commandTimeoutMs, signal: this.signal }
-    const isConfirmed = await waitAtMost(this.#confirm(), limit).catch(() => false)
+    const isConfirmed = await this.#confirm().catch(() => false)
     if (this.signal.aborted) return
     this.#state = isConfirmed ? 'confirmed' : 'unconfirmed'
     this.onExpire?.()
@@ -147,6 +160,21 @@ export class WatchTimeout implements Disposable {
   }
 
   async #confirm(): Promise<boolean> {
+    const { clock, globals } = this.#ctx
+    const limit = (ms: number) => ({ clock, ms, signal: this.signal })
+    const deadline = clock.now() + globals.commandTimeoutMs
+    const catchUp = await waitAtMost(this.#planCatchUp(), limit(globals.commandTimeoutMs))
+    if (catchUp === undefined) return false
+    const remainingMs = deadline - clock.now()
+    const { requiredRevision, grace } = catchUp
+    if (grace) await waitAtMost(this.#waitForRevision(grace.revision), limit(grace.ms))
+    if (requiredRevision === undefined) return true
+    const reached = await waitAtMost(this.#waitForRevision(requiredRevision), limit(remainingMs))
+    return reached !== undefined
+  }
+
+  /** Returns undefined if the cluster does not confirm the end of the time. */
+  async #planCatchUp(): Promise<CatchUp | undefined> {
     const { clock, globals } = this.#ctx
     const startMs = clock.now()
     const { revision, memberId = this.#memberId } = await this.#readRevision()
@@ -159,29 +187,24 @@ export class WatchTimeout implements Disposable {
       this.#isInterrupted ||
       startMs - this.#recoveredAtMs < globals.commandTimeoutMs ||
       clock.now() - startMs > slowResponseMs
-    if (!hadOutage) {
-      if (await this.#hasJustStartedAtCompacted(startMs))
-        await this.#waitForCancellation(this.signal)
-      return true
-    }
+    if (!hadOutage) return this.#planFirstEvents(startMs)
     // A user who may not read the keys gets the server's error from the watch.
-    const span = { to: this.#endRevision, call: { signal: this.signal } }
-    const last = await this.#findLastEvent(await this.#waitForRevision(0n), span)
-    await this.#waitForRevision(last)
-    return revision !== undefined
+    const handledRevision = await this.#waitForRevision(0n)
+    if (revision === undefined) return undefined
+    const { last, compacted } = await this.#findLastEvent(handledRevision, { signal: this.signal })
+    // If the watch needs the compacted revisions, the server has canceled it, in another stream.
+    const grace = compacted === undefined ? undefined : { revision: compacted, ms: cancellationMs }
+    return { requiredRevision: last, ...(grace && { grace }) }
   }
 
-  /** etcd creates a watch at a compacted revision, and cancels it only about 100 ms later. */
-  async #hasJustStartedAtCompacted(expiredAtMs: number): Promise<boolean> {
-    const creation = this.#creation
-    if (!creation || expiredAtMs - creation.atMs > slowResponseMs) return false
-    return (await this.#readRevision(creation.revision)).revision === undefined
-  }
-
-  /** The wait is limited, because a watch that caught up before the compaction is not canceled. */
-  #waitForCancellation(signal: AbortSignal | undefined): Promise<void> {
-    const ms = Math.min(slowResponseMs, this.#ctx.globals.commandTimeoutMs / 4)
-    return pause(this.#ctx, ms, { signal })
+  /** Gives a watch that has just started in the past the time for its first update. */
+  async #planFirstEvents(expiredAtMs: number): Promise<CatchUp> {
+    if (this.#creation === undefined) return {}
+    const { revision, atMs } = this.#creation
+    if (expiredAtMs - atMs > cancellationMs) return {}
+    const isCompacted = (await this.#readRevision(revision)).revision === undefined
+    const ms = isCompacted ? cancellationMs : atMs + firstEventsMs - this.#ctx.clock.now()
+    return { grace: { revision, ms } }
   }
 
   /** Returns the cluster's revision and who has sent it, or neither if the read is rejected. */
@@ -200,16 +223,19 @@ export class WatchTimeout implements Disposable {
     }
   }
 
-  /** Returns the revision of the last watched event up to `to`, or `after` if none follows that. */
+  /**
+   * Returns the revision of the last watched event before the time ended, or `after` if none
+   * follows that. `compacted` is set if the events up to that revision could not be read.
+   */
   async #findLastEvent(
     after: bigint,
-    { to, call }: { to: bigint; call: CallOptions },
+    call: CallOptions,
     from = after + 1n,
-  ): Promise<bigint> {
-    if (from > to) return after
+  ): Promise<{ last: bigint; compacted?: bigint }> {
+    if (from > this.#endRevision) return { last: after }
     const { key, range_end = Buffer.alloc(0), filters } = this.#request
     const hasPuts = !filters?.includes(WatchCreateRequest_FilterType.NOPUT)
-    const span = { from: toRevisionNumber(from), to: toRevisionNumber(to) }
+    const span = { from: toRevisionNumber(from), to: toRevisionNumber(this.#endRevision) }
     const range = { key, range_end }
     let last = after
     try {
@@ -217,16 +243,11 @@ export class WatchTimeout implements Disposable {
         const change = changes.findLast(({ isDeletion }) => isDeletion || hasPuts)
         if (change) last = BigInt(change.revision)
       }
-      return last
+      return { last }
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error
-      // If the watch needs the compacted revisions, the server has canceled it, in another stream.
-      await this.#waitForCancellation(call.signal)
-      return this.#findLastEvent(
-        last,
-        { to, call },
-        latestOf(from, BigInt(error.compactRevision)) + 1n,
-      )
+      const compacted = latestOf(from, BigInt(error.compactRevision))
+      return { compacted, ...(await this.#findLastEvent(last, call, compacted + 1n)) }
     }
   }
 
@@ -234,7 +255,7 @@ export class WatchTimeout implements Disposable {
   async #waitForRevision(revision: bigint): Promise<bigint> {
     while (this.#revision === undefined || this.#revision < revision) {
       await new Promise<void>((resolve) => {
-        this.#onProgress = resolve
+        this.#progressCallbacks.push(resolve)
       })
     }
     return this.#revision

@@ -6,6 +6,7 @@ import { AdvancingClock } from '../../../../src/sdk/test-server/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { createTsctl } from '../../../support/cli/tsctl.js'
 import { connected } from '../../../support/clients/connecting.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -19,8 +20,7 @@ const limitMs = 600_000
 async function start(
   server: { endpoint: string },
   line: string,
-  overrides = {},
-  released = Promise.resolve(),
+  { overrides = {}, released = Promise.resolve(), baseClock = systemClock } = {},
 ) {
   const port = Number(server.endpoint.split(':').at(-1))
   const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
@@ -43,7 +43,7 @@ async function start(
     const replaced = Object.getOwnPropertyDescriptors({ watch: observe, ...overrides })
     return Object.defineProperties(connection, replaced)
   }
-  const clock = new AdvancingClock(systemClock)
+  const clock = new AdvancingClock(baseClock)
   const timeout = line.includes('--timeout') ? [] : [`--timeout=${limitMs}ms`]
   const limits = [...timeout, `--command-timeout=${limitMs}ms`]
   const args = [`--endpoints=127.0.0.1:${proxy.port}`, ...line.split(' '), ...limits]
@@ -58,6 +58,11 @@ async function start(
 }
 
 const startBundled = () => startEmbedded({ storage: 'memory' })
+
+const fromOtherMember = (response) => ({
+  ...response,
+  header: { ...response.header, member_id: '1' },
+})
 
 const quietCodes: [string, number][] = [
   ['watch k', 0],
@@ -100,18 +105,13 @@ test.each([
       onChecked = resolve
     })
     const otherMember = {
-      kv: {
-        async range(...args) {
-          const response = await direct.kv.range(...args)
-          return { ...response, header: { ...response.header, member_id: '1' } }
-        },
-      },
+      kv: { range: async (...args) => fromOtherMember(await direct.kv.range(...args)) },
       async *pastEvents(...args) {
         yield* direct.pastEvents(...args)
         onChecked()
       },
     }
-    const { proxy, command, expire } = await start(server, line, otherMember)
+    const { proxy, command, expire } = await start(server, line, { overrides: otherMember })
     proxy.discardResponses()
     await direct.kv.put({ key: Buffer.from('k') })
     expire()
@@ -121,30 +121,32 @@ test.each([
   },
 )
 
+// The clock stands still, so a grace period ends only if the watch has caught up or has failed.
 test.each([
-  ['watch idle --rev=4', 'no delay', 0],
-  ['watch k --rev=2', 'no delay', 5],
-  ['watch k --rev=2', 'a slow read', 5],
-  ['watch k --rev=2', 'an outage', 5],
-])('a new `%s` after a compaction and %s exits with %i', async (line, delay, code) => {
+  ['watch k --rev=4', 'no delay', 0, 'PUT\nk\n3\n'],
+  ['watch newest --rev=5', 'no delay', 0, 'PUT\nnewest\n1\n'],
+  ['watch k --rev=2', 'no delay', 5, ''],
+  ['watch k --rev=2', 'a slow read', 5, ''],
+  ['watch k --rev=2', 'an outage', 5, ''],
+])('a new `%s` after a compaction and %s exits with %i', async (line, delay, ...expected) => {
   await using server = await startBundled()
   await using direct = await connected(server.endpoint)
   const tsctl = createTsctl({ server })
-  for (const write of ['put k 1', 'put k 2', 'put k 3', 'compaction 4']) await tsctl(write)
+  for (const write of ['put k 1', 'put k 2', 'put k 3', 'put newest 1', 'compaction 4'])
+    await tsctl(write)
   let release = (): void => {}
   const released = new Promise<void>((resolve) => {
     release = resolve
   })
-  // The timeout learns of the compaction before the watch does.
+  // The timeout has finished its reads before the watch receives its first update.
   const overrides = {
     kv: {
       async range(request, call) {
         try {
           const response = await direct.kv.range(request, call)
           // With the timeout, the watch is then older than a second.
-          if (delay === 'a slow read' && Number(request.revision) === 0) expire(600)
-          if (delay !== 'an outage') return response
-          return { ...response, header: { ...response.header, member_id: '1' } }
+          if (delay === 'a slow read' && Number(request.revision) === 0) expire(1000)
+          return delay === 'an outage' ? fromOtherMember(response) : response
         } finally {
           if (Number(request.revision) > 0) setImmediate(release)
         }
@@ -158,10 +160,32 @@ test.each([
       }
     },
   }
-  if (code === 0) release()
-  const { command, expire } = await start(server, `${line} --timeout=500ms`, overrides, released)
-  expire(500)
-  expect(await command.code).toBe(code)
+  const options = { overrides, released, baseClock: createManualClock() }
+  const { command, expire } = await start(server, `${line} --timeout=50ms`, options)
+  expire(50)
+  expect([await command.code, command.stdout()]).toEqual(expected)
+})
+
+test('the wait for the report of a compaction does not count against --command-timeout', async () => {
+  await using server = await startBundled()
+  await using direct = await connected(server.endpoint)
+  const tsctl = createTsctl({ server })
+  const overrides = {
+    kv: { range: async (...args) => fromOtherMember(await direct.kv.range(...args)) },
+    async *pastEvents(...args) {
+      try {
+        yield* direct.pastEvents(...args)
+      } finally {
+        expire(limitMs - 100)
+        setImmediate(() => expire(1000))
+      }
+    },
+  }
+  const options = { overrides, baseClock: createManualClock() }
+  const { command, expire } = await start(server, 'watch idle', options)
+  for (const write of ['put other 1', 'put other 2', 'compaction 3']) await tsctl(write)
+  expire()
+  expect(await command.code).toBe(0)
 })
 
 const afterOutage: [string, number, string][] = [
