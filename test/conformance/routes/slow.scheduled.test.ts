@@ -2,8 +2,9 @@
 // disks. Wherever etcdctl succeeds, tsctl must succeed too, and load the cluster no more.
 //
 // Each command runs with and without a password, and a relay counts its calls. On slow disks, tsctl
-// may repeat one login and one read for each race that its member has lost. A cell in which etcdctl
-// fails is skipped. `-t '600 ms'` selects one setting, whose commands always run together.
+// may repeat one login and one read for each race that its member has lost. It may also do so once
+// if the first member's connection was not the first to be ready. A cell in which etcdctl fails is
+// skipped. `-t '600 ms'` selects one setting, whose commands always run together.
 import { beforeAll, describe, expect, test } from 'vitest'
 import { needsStrace } from '../../support/disks/slow-disk.js'
 import { allOrSample } from '../../support/runner/sample.js'
@@ -41,7 +42,8 @@ function defineCells(setting: SlowSetting, getOutcomes: () => Outcomes | undefin
       const load = measureLoad(tsctl.calls)
       const limit = measureLoad(etcdctl.calls)
       // Members that are equally far away tie in every race.
-      const extra = setting.slowDisks === undefined ? 0 : load.lostRaces
+      const lostRaces = setting.slowDisks === undefined ? 0 : load.lostRaces
+      const extra = lostRaces + Number(load.hasLostDial)
       expect(load.leases, `leases, in ${calls}`).toBeLessThanOrEqual(limit.leases)
       expect(load.logins, `logins, in ${calls}`).toBeLessThanOrEqual(limit.logins + extra)
       expect(load.largeReads, `reads, in ${calls}`).toBeLessThanOrEqual(limit.largeReads + extra)

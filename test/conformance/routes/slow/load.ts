@@ -1,5 +1,6 @@
 // This module derives the load that a command has caused from the calls that reached the members.
 import { LeaseGrantRequest, RangeRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { probePath } from '../../../../src/protocol/etcd/probe-path.js'
 import type { RelayedCall } from '../../../support/network/slow-link.js'
 
 export interface Load {
@@ -9,6 +10,7 @@ export interface Load {
   /** How often the same read of a range was sent. The pages of a long read differ. */
   readonly largeReads: number
   readonly lostRaces: number
+  readonly hasLostDial: boolean
 }
 
 const empty = Buffer.alloc(0)
@@ -23,6 +25,7 @@ export function measureLoad(calls: readonly RelayedCall[]): Load {
     leases: new Set(leaseIds.map((id, index) => (id === '0' ? index : id))).size,
     largeReads: Math.max(0, ...reads.map((read) => reads.filter((it) => it === read).length)),
     lostRaces: countLostRaces(calls),
+    hasLostDial: hasLostDial(calls),
   }
 }
 
@@ -53,6 +56,17 @@ function countLostRaces(calls: readonly RelayedCall[]): number {
       other !== member && atMs > receivedAtMs - tieMs && atMs < respondedAtMs - tieMs
     return wasInUse && probes.some(wins)
   }).length
+}
+
+/**
+ * The first member has a head start, and gets the first reads before it has responded. If the link
+ * stalls, it loses that head start, and the connection to another member may be ready sooner.
+ */
+function hasLostDial(calls: readonly RelayedCall[]): boolean {
+  const readyAtMs = (member: number): number =>
+    calls.find((it) => it.member === member && probePath.endsWith(`/${it.method}`))
+      ?.respondedAtMs ?? Infinity
+  return Math.min(readyAtMs(1), readyAtMs(2)) < readyAtMs(0) + tieMs
 }
 
 /** Lists the calls for the message of a failure, such as `0.3s m2 probe (0.1s)`. */
