@@ -171,6 +171,7 @@ async function waitForGoal(
     let startRevision = 0n
     isLost = false
     for await (const update of followRange(connection, params)) {
+      if (timeout.endIfLate(update)) return false
       timeout.recordArrival(update, startRevision)
       if (update.kind === 'keys') listed = update.keys
       else if (update.kind === 'lost') isLost = true

@@ -174,6 +174,7 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | un
   const { ctx, connection, options, state, progress, reader, timeout } = watch
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     reader.suspend()
+    if (timeout.endIfLate(update)) break
     const startRevision = watch.checkpoint
       ? watch.checkpoint.revision + 1n
       : BigInt(options.createRequest.start_revision ?? 0)

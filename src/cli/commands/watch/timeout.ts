@@ -45,7 +45,7 @@ type TimeoutContext = Pick<CommandContext, 'clock' | 'globals' | 'signal'>
 export class WatchTimeout implements Disposable {
   /** It is aborted when the watch must end, also by Ctrl-C. */
   readonly signal: AbortSignal
-  /** It is called when the time has ended, before `signal` is aborted. */
+  /** It is called when the time has ended, before `signal` is aborted, except by `endIfLate`. */
   onExpire: (() => void) | undefined
   readonly #ctx: TimeoutContext
   readonly #connection: Connection
@@ -62,7 +62,7 @@ export class WatchTimeout implements Disposable {
   #creation: { revision: bigint; atMs: number } | undefined
   /** All events up to it were handled. It is undefined during a listing and an interruption. */
   #revision: bigint | undefined
-  /** The cluster's revision when the time had ended. */
+  /** The cluster's revision when the time had ended, or 0 until that is known. */
   #endRevision = 0n
   /** The member that has sent the watch's last response. */
   #memberId: string | undefined
@@ -114,6 +114,19 @@ export class WatchTimeout implements Disposable {
   }
 
   readonly onResume = (revision: bigint): void => this.#advance(revision)
+
+  /**
+   * Ends the grace period of a new watch if its first events were written after the time had ended.
+   * The caller must then drop `update`.
+   */
+  endIfLate(update: RangeUpdate<unknown>): boolean {
+    if (this.#creation === undefined || this.#endRevision === 0n) return false
+    const first = update.kind === 'response' ? update.response.events[0] : undefined
+    if (first === undefined || revisionOf(first) <= this.#endRevision) return false
+    this.#state = 'confirmed'
+    this.#controller.abort()
+    return true
+  }
 
   /**
    * Call it before an update is handled, which may take long. `startRevision` is that of the watch,

@@ -166,6 +166,28 @@ test.each([
   expect([await command.code, command.stdout()]).toEqual(expected)
 })
 
+test.each([
+  ['watch k --rev=2', 0],
+  ['watch k --rev=2 --count=1', 7],
+])('a new `%s` ignores an event that follows the end of its time', async (line, code) => {
+  await using server = await startBundled()
+  await using direct = await connected(server.endpoint)
+  await direct.kv.put({ key: Buffer.from('other') })
+  const overrides = {
+    kv: {
+      async range(request, call) {
+        // The read at the start revision follows the read of the cluster's revision.
+        if (Number(request.revision) > 0) await direct.kv.put({ key: Buffer.from('k') })
+        return direct.kv.range(request, call)
+      },
+    },
+  }
+  const options = { overrides, baseClock: createManualClock() }
+  const { command, expire } = await start(server, `${line} --timeout=50ms`, options)
+  expire(50)
+  expect([await command.code, command.stdout()]).toEqual([code, ''])
+})
+
 test('the wait for the report of a compaction does not count against --command-timeout', async () => {
   await using server = await startBundled()
   await using direct = await connected(server.endpoint)
