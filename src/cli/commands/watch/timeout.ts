@@ -181,7 +181,8 @@ export class WatchTimeout implements Disposable {
     const remainingMs = deadline - clock.now()
     const { requiredRevision, grace } = catchUp
     if (grace) await waitAtMost(this.#waitForRevision(grace.revision), limit(grace.ms))
-    if (requiredRevision === undefined) return true
+    // An outage that has begun in the grace period may have held back the past events.
+    if (requiredRevision === undefined) return grace && this.#isInterrupted ? this.#confirm() : true
     const reached = await waitAtMost(this.#waitForRevision(requiredRevision), limit(remainingMs))
     return reached !== undefined
   }

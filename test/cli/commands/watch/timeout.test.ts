@@ -29,12 +29,20 @@ async function start(
   const created = new Promise<void>((resolve) => {
     onCreated = resolve
   })
+  let onInterrupted = (): void => {}
+  const interrupted = new Promise<void>((resolve) => {
+    onInterrupted = resolve
+  })
   async function connectAndObserve(...args: Parameters<typeof connect>) {
     const connection = await connect(...args)
     const { watch } = connection
-    async function* observe(...params: Parameters<typeof watch>) {
-      const ended = new Promise((resolve) => params[1]?.signal?.addEventListener('abort', resolve))
-      for await (const response of watch(...params)) {
+    async function* observe(...[create, options]: Parameters<typeof watch>) {
+      const ended = new Promise((resolve) => options?.signal?.addEventListener('abort', resolve))
+      const onInterrupt = (...args): void => {
+        options?.onInterrupt?.(...args)
+        onInterrupted()
+      }
+      for await (const response of watch(create, { ...options, onInterrupt })) {
         yield response
         onCreated()
         await Promise.race([released, ended])
@@ -54,7 +62,7 @@ async function start(
     clock.shift(ms)
     clock.runDueTimers()
   }
-  return { proxy, command, expire }
+  return { proxy, command, expire, interrupted }
 }
 
 const startBundled = () => startEmbedded({ storage: 'memory' })
@@ -186,6 +194,40 @@ test.each([
   const { command, expire } = await start(server, `${line} --timeout=50ms`, options)
   expire(50)
   expect([await command.code, command.stdout()]).toEqual([code, ''])
+})
+
+test.each([
+  ['stays', 0],
+  ['is lost', 2],
+])('a new idle watch whose server %s in the grace period exits with %i', async (fate, code) => {
+  await using server = await startBundled()
+  await using direct = await connected(server.endpoint)
+  const tsctl = createTsctl({ server })
+  for (const write of ['put other 1', 'put other 2', 'compaction 3']) await tsctl(write)
+  let hasGraceEnded = false
+  async function endGrace(): Promise<void> {
+    if (fate === 'is lost') {
+      proxy.refuse()
+      await interrupted
+    }
+    hasGraceEnded = true
+    expire(300)
+  }
+  const overrides = {
+    kv: {
+      async range(request, call) {
+        const response = await direct.kv.range(request, call)
+        if (hasGraceEnded) setImmediate(expire)
+        else if (Number(request.revision) > 0) setImmediate(endGrace)
+        return response
+      },
+    },
+  }
+  const options = { overrides, baseClock: createManualClock() }
+  const line = 'watch idle --rev=3 --timeout=50ms'
+  const { proxy, command, expire, interrupted } = await start(server, line, options)
+  expire(50)
+  expect(await command.code).toBe(code)
 })
 
 test('the wait for the report of a compaction does not count against --command-timeout', async () => {
