@@ -228,7 +228,8 @@ missing permission gives 1.
 add --timeout or --state.
 + Once --timeout has expired, a running command finishes, and no other is started. With --state, the
 next run handles the remaining events, and otherwise the exit code is 5. After an outage, the watch
-first takes up to --command-timeout more to catch up. A new watch waits up to 300 ms for past events.
+first takes up to --command-timeout more to catch up. A new watch waits up to 300 ms for past
+events.
 + --initial can [continue after a compaction](file-formats.md#state-file-of-a-watch). For the keys
 that it lists, ETCD_WATCH_REVISION is the revision at which tsctl read them.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read
