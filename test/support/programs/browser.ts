@@ -56,3 +56,17 @@ export async function newPage(browser: Browser, options?: BrowserContextOptions)
   page.setDefaultTimeout(pageTimeoutMs)
   return page
 }
+
+/**
+ * Opens a page on which a test may call `page.route()` at any time. The first route of a page turns
+ * on interception, which reaches a loaded document only after the call has resolved. A request in
+ * between is neither routed nor reported. This page keeps interception on from its start.
+ */
+export async function newRoutablePage(
+  browser: Browser,
+  options?: BrowserContextOptions,
+): Promise<Page> {
+  const page = await newPage(browser, options)
+  await page.route('**/never-requested', (route) => route.abort())
+  return page
+}

@@ -6,7 +6,11 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'v
 import { formatRoute, type Route } from '../../../../src/cli/ui/web/route.js'
 import { tsctl } from '../../../support/cli/tools.js'
 import { gate } from '../../../support/grpc/harness.js'
-import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
+import {
+  describeWithBrowser,
+  newRoutablePage,
+  startBrowser,
+} from '../../../support/programs/browser.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EditedCluster, shortTimeouts, startEditedCluster } from '../edited-cluster.js'
 
@@ -17,7 +21,7 @@ describeWithBrowser('changing keys in the web UI', () => {
   beforeAll(async () => {
     cluster = await startEditedCluster()
     browser = await startBrowser()
-    page = await newPage(browser, { permissions: ['clipboard-read', 'clipboard-write'] })
+    page = await newRoutablePage(browser, { permissions: ['clipboard-read', 'clipboard-write'] })
   })
   afterAll(async () => {
     await browser?.close()

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
 import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
 import { tsctl } from '../../../support/cli/tools.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { newPage, startBrowser } from '../../../support/programs/browser.js'
+import { newRoutablePage, startBrowser } from '../../../support/programs/browser.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 
@@ -35,7 +35,7 @@ export function useWebPage({ isPageShared = false } = {}) {
     (await run('get', key, '--print-value-only')).trimEnd()
 
   async function openPage(): Promise<void> {
-    page = await newPage(browser, { viewport: { width: 1280, height: 800 } })
+    page = await newRoutablePage(browser, { viewport: { width: 1280, height: 800 } })
     page.on('pageerror', (error) => browserErrors.push(error.message))
     // The browser logs every rejected request, and some tests provoke rejections on purpose.
     page.on('console', (line) => {

@@ -2,7 +2,11 @@
 // the write.
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
+import {
+  describeWithBrowser,
+  newRoutablePage,
+  startBrowser,
+} from '../../../support/programs/browser.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer } from '../../../support/servers/web-ui-server.js'
 import { commandRunner } from '../live-fixture.js'
@@ -22,7 +26,7 @@ describeWithBrowser('the outcome of a write in the web UI', () => {
     await run('put /k old')
     const ui = await startWebUiServer(['ui', '/k', '--write'], env)
     onTestFinished(() => ui[Symbol.asyncDispose]())
-    const page = await newPage(browser)
+    const page = await newRoutablePage(browser)
     onTestFinished(() => page.close())
     await page.goto(ui.address)
     const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click()
