@@ -1,10 +1,12 @@
 // This module starts the servers of a golden group in the recorded topology: one member, one with a
 // small quota, two independent members, or a cluster of three. Each is a real etcd or the bundled
 // server. They use free ports, and `addresses` maps the recorded addresses to them.
-import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
-import { startEmbedded } from '../../support/servers/embedded.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
+import { type EmbeddedOptions, startEmbedded } from '../../support/servers/embedded.js'
 import { freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 export type ServerKind = 'etcd' | 'bundled'
 
@@ -78,7 +80,7 @@ export async function startServers(kind: ServerKind, topology: string): Promise<
     }
     const member = await (kind === 'etcd'
       ? startEtcd(memberPlan, peerConfig)
-      : startBundled(memberPlan, peerConfig, clock))
+      : startBundled(memberPlan, peerConfig, { clock, ...(isCluster(topology) && onFakeDisk()) }))
     running.set(memberPlan.name, member)
     addresses.set(`127.0.0.1:${memberPlan.clientPort}`, member.endpoint)
   }
@@ -130,13 +132,19 @@ const startEtcd = (
     ],
   })
 
+/**
+ * The recorded `endpoint health` has two seconds, in which a newer etcdctl also lists the alarms.
+ * That call writes to the WAL, and a busy disk can delay the write longer even without a sync.
+ */
+const onFakeDisk = () => ({ files: new FakeFiles({ random: seededRandom(1) }), dataDir: '/data' })
+
 const startBundled = (
   { name, token, quotaBytes }: MemberPlan,
   peerConfig: PeerConfig,
-  clock: Clock,
+  options: Omit<EmbeddedOptions, 'config'>,
 ): Promise<Member> =>
   startEmbedded({
-    clock,
+    ...options,
     config: {
       name,
       initialCluster: peerConfig.cluster,
