@@ -13,7 +13,7 @@ import { faults, runFailover } from '../support/workloads/failover.js'
  */
 const ttlSeconds = 12
 
-/** etcd's own timeout of 7 s, and an unanswered ping, end an attempt without any failover. */
+/** etcd's own request timeout, and an unanswered ping, end an attempt without any failover. */
 const lastResorts = /request timed out|\bping\b/
 
 describeWithEtcd('a client of etcd', () => defineTests('etcd'))
@@ -27,7 +27,9 @@ function defineTests(program: Program): void {
       // Many bundled servers that start at once starve a small machine.
       test(name, { concurrent: program === 'etcd' }, async ({ expect }) => {
         const sizes = { clientCount: 1, ttlSeconds, timeoutMs: 60_000 }
-        const outcomes = await runFailover({ program, fault, isSecure, builds: [client], ...sizes })
+        // If a stall made the other two members hold elections, none could serve the client.
+        const cluster = { program, isSecure, avoidsElections: fault.victim === 'follower' }
+        const outcomes = await runFailover({ ...cluster, fault, builds: [client], ...sizes })
         const calls = outcomes.flatMap(({ reads, grants }) => [...reads, ...grants])
         const errors = calls.flatMap((call) => call.errors)
         expect(

@@ -38,6 +38,8 @@ export interface FailoverOptions {
   readonly ttlSeconds: number
   /** The timeout of the reads and grants. */
   readonly timeoutMs: number
+  /** Whether the members have a long election timeout. The default is etcd's own. */
+  readonly avoidsElections?: boolean
 }
 
 export interface CallOutcome {
@@ -67,7 +69,7 @@ export async function runFailover(options: FailoverOptions): Promise<FailoverOut
   await using cluster = await PartitionableCluster.start({
     program,
     hasProxies: fault.kind === 'cut off',
-    avoidsElections: false,
+    avoidsElections: options.avoidsElections ?? false,
     flagsOf: ({ clientUrl }, index) => [
       `--listen-client-urls=${clientUrl},https://127.0.0.1:${tlsPorts[index]}`,
       `--cert-file=${tlsFixture('server.crt')}`,
